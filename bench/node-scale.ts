@@ -47,6 +47,7 @@ async function addNodes({ client }: BenchHarness, from: number, to: number): Pro
       type: 'kwok',
       'kubernetes.io/hostname': nodeName(index),
       'kubernetes.io/os': 'linux',
+      'kubernetes.io/arch': 'amd64',
       'openstack.k8s.io/network': `${namespace}.cloud-ovn`,
       'openstack.k8s.io/compute': `${namespace}.cloud-nova`,
     };

@@ -126,6 +126,10 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     on: 'A custom resource whose spec is held',
     description: 'Signed copy of the last accepted spec. The operator reads this copy if the status is lost.',
   },
+  architecture: {
+    on: 'A workload',
+    description: 'Default [CPU architecture](../installation/build-images.md#run-on-arm) of the Pods in the namespace.',
+  },
   change: {
     on: 'A child custom resource',
     description:

@@ -70,7 +70,7 @@ clouds:
   # Registry and path of the OpenStack images.
   imagePrefix: quay.io/openstack.kolla
   # Base distribution of the OpenStack images: `ubuntu`, `debian` or `rocky`. The version in the image tag follows from
-  # the OpenStack release. Append `-aarch64` for Arm images.
+  # the OpenStack release. The operator selects Arm images for Arm nodes. To always use them, append `-aarch64`.
   distro: ubuntu
   # Images or image prefixes that are allowed in addition to `clouds.imagePrefix`. Include the registry in each entry.
   allowedImages: []

@@ -92,7 +92,7 @@ export const operatorFlagGroups: FlagGroups = {
     ),
     new Option(
       '--distro <name>',
-      'Linux distribution of the default images: ubuntu, debian or rocky. The version in the image tag follows from the OpenStack release. Append -aarch64 for Arm images. A value such as debian-bookworm selects its family, and an unknown value is used as the tag suffix.',
+      'Linux distribution of the default images: ubuntu, debian or rocky. The version in the image tag follows from the OpenStack release. The operator selects Arm images for Arm nodes. To always use them, append -aarch64. A value such as debian-bookworm selects its family, and an unknown value is used as the tag suffix.',
     ).default(defaultOperatorConfig.distro),
     new Option(
       '--allowed-images <list>',

@@ -20,6 +20,7 @@ export interface Misfit {
   readonly message: string;
 }
 
+export const architectureLabel = 'kubernetes.io/arch';
 export const hostnameLabel = 'kubernetes.io/hostname';
 
 /** Matches the taints of a node that is cordoned, unhealthy, starting or being replaced. */
@@ -82,7 +83,8 @@ interface NodeFilter {
 }
 
 function listFilters(pod: PodPlacement): NodeFilter[] {
-  const labels = Object.entries(pod.nodeSelector ?? {});
+  const { [architectureLabel]: architecture, ...selector } = pod.nodeSelector ?? {};
+  const labels = Object.entries(selector);
   const findUntolerated = ({ spec }: Node) =>
     spec?.taints?.find((taint) => !temporaryTaint.test(taint.key) && repels(taint, pod));
   return [
@@ -90,6 +92,11 @@ function listFilters(pod: PodPlacement): NodeFilter[] {
       field: 'nodeSelector',
       accepts: ({ metadata }) => labels.every(([key, value]) => metadata.labels?.[key] === value),
       describe: () => `the label${labels.length === 1 ? '' : 's'} ${labels.map((pair) => pair.join('=')).join(', ')}`,
+    },
+    {
+      field: 'nodeSelector',
+      accepts: ({ metadata }) => architecture === undefined || metadata.labels?.[architectureLabel] === architecture,
+      describe: () => `the label ${architectureLabel}=${architecture}`,
     },
     {
       field: 'tolerations',

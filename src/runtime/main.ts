@@ -29,6 +29,7 @@ import type { OperatorView } from './server/operator-view.ts';
 import { warnIfSvcNamespaceExists } from './svc-namespace.ts';
 import { systemClock, systemRandom } from './system.ts';
 import { type OperatorConfig, getOperatorOf } from '../machines/engine/operator-definition.ts';
+import { detectArchitecture, ownNodeArchitecture } from './node-architecture.ts';
 
 /** Options for running the operator as a process against a Kubernetes API server. */
 export interface RunOperatorOptions extends Pick<OperatorOptions, 'inspect'> {
@@ -99,7 +100,6 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
     context: options.context,
     isOperator: true,
   });
-  const settings = { ipFamily: detectIPFamily(access), ...options.settings };
   const ownNamespace =
     options.ownNamespace ?? (process.env['KUBERNETES_SERVICE_HOST'] === undefined ? name : (access.namespace ?? name));
   const metrics = createMetrics({ operator: definition, clock });
@@ -109,6 +109,8 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
     userAgent: `${name}/${options.identity}`,
     onRequest: metrics.onRequest,
   });
+  const architecture = await detectArchitecture(client, definition, ownNodeArchitecture());
+  const settings = { ipFamily: detectIPFamily(access), architecture, ...options.settings };
   const stopped = new AbortController();
   const election = new AbortController();
   let exitCode = 0;

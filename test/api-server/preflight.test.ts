@@ -142,7 +142,11 @@ it('reports that the reference cloud needs the Gateway API and its Gateway', asy
 
 it('inspects only the labeled node with the settings of its group, and deletes the temporary namespace', async () => {
   // No kubelet manages this node. The test reports the status of the node and of its Pod.
-  const labels = { 'openstack.k8s.io/network': 'new.cloud-ovn', 'example.com/role': 'gateway' };
+  const labels = {
+    'openstack.k8s.io/network': 'new.cloud-ovn',
+    'example.com/role': 'gateway',
+    'kubernetes.io/arch': 'amd64',
+  };
   apply({ apiVersion: 'v1', kind: 'Node', metadata: { name: 'edge', labels } });
   onTestFinished(() => void kubectl('delete node/edge'));
   const problems = [

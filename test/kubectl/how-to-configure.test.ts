@@ -31,7 +31,11 @@ function waitForField(object: string, path: string, expected: string): Promise<v
 
 it('runs the commands that assign Pods to nodes', async () => {
   await runSections(schedulingPage, 'Assign Pods to nodes (node selectors, tolerations and priority)');
-  await waitForField('pod/cloud-rabbitmq-0', '.spec.nodeSelector', '{"kubernetes.io/os":"linux"}');
+  await waitForField(
+    'pod/cloud-rabbitmq-0',
+    '.spec.nodeSelector',
+    '{"kubernetes.io/arch":"amd64","kubernetes.io/os":"linux"}',
+  );
   await waitForField('pod/cloud-mariadb-0', '.spec.nodeSelector', '{"kubernetes.io/arch":"amd64"}');
 });
 

@@ -147,7 +147,7 @@ export function registerControlPlaneScenarios(
         return (
           valueAtPath(current, 'spec.template.spec.containers.0.image') ===
             valueAtPath({ spec: workload }, 'spec.template.spec.containers.0.image') &&
-          valueAtPath(current, 'spec.template.spec.nodeSelector') === undefined
+          valueAtPath(current, 'spec.template.spec.nodeSelector.unmatched') === undefined
         );
       });
       await waitForControlPlaneReady(ctx);

@@ -50,6 +50,8 @@ export const annotationKeys = <Additional>(group: string, additional: Additional
     change: `${group}/change`,
     /** On a run-once operation: its UID. An exported copy has another UID, and therefore does not run. */
     originalUID: `${group}/original-uid`,
+    /** On a workload: the default CPU architecture of its namespace. */
+    architecture: `${group}/default-architecture`,
     /** On a managed resource: the kind and name of its custom resource, in human-readable form. */
     owner: `${group}/owner`,
     /** On a managed resource: the ownership signature. It cannot be forged without the operator's digest key. */

@@ -50,7 +50,7 @@ export class ObservationCache {
   /** Returns a context that shows the current one and records each read. The compiler reports a missing field. */
   #trackContext(): Required<Scope> {
     const graph = this.#graph;
-    const { operator, kind, name, namespace, settings, digest, sign } = this.#current;
+    const { operator, kind, name, namespace, digest, sign } = this.#current;
     const cr = graph.inputByField(() => this.#current.cr, resourceShape);
     const checkpoint = graph.inputByField(() => this.#current.checkpoint, checkpointShape);
     const statusCheckpoint = graph.inputByField(() => this.#current.statusCheckpoint, checkpointShape);
@@ -66,9 +66,11 @@ export class ObservationCache {
       kind,
       name,
       namespace,
-      settings,
       digest,
       sign,
+      get settings() {
+        return field('settings');
+      },
       get cr() {
         return graph.read(cr);
       },

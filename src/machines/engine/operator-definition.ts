@@ -25,6 +25,8 @@ export interface OperatorConfig {
   readonly allowedEnv: readonly string[];
   /** The primary IP family of the cluster's Services. An operator in a Pod detects it. Otherwise, it defaults to IPv4. */
   readonly ipFamily?: 'IPv4' | 'IPv6';
+  /** The default CPU architecture of the Pods. An operator with `architectures` detects it for each namespace. */
+  readonly architecture?: string | undefined;
 }
 
 /** The input of `defineOperator`. */
@@ -65,6 +67,13 @@ export interface OperatorDeclaration<Annotations> {
   readonly certificateSecrets?: ReadonlyMap<string, CertificateSecret>;
   /** The key of a node label. Unprivileged Pods prefer the nodes without it. */
   readonly avoidedNodeLabel?: string;
+  /** Set if each image runs on only one CPU architecture. Every Pod then selects the nodes of its images. */
+  readonly architectures?: {
+    /** The supported values of the node label `kubernetes.io/arch`, in order of preference. */
+    readonly names: readonly string[];
+    /** Returns undefined if the reference does not show the architecture. */
+    readonly ofImage: (image: string) => string | undefined;
+  };
   /** Whether the Pods of workloads opt out of service meshes by default. The Pods of Jobs always do. */
   readonly avoidsServiceMesh?: boolean;
   /** The types of kind-specific conditions that are exported as metrics. */

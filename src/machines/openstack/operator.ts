@@ -5,7 +5,7 @@ import { certificateSecrets } from './tls/certificate-secrets.ts';
 import { secretEncodings } from './config/secret-encodings.ts';
 import { listSecurityRisks } from './config/security-risks.ts';
 import { describeRestore, findPausingRestore, findRestoreOfData } from './restore-state.ts';
-import { explainMissingPin } from './pods/image-tags.ts';
+import { architectureOfImage, kollaImagePrefix, explainMissingPin } from './pods/image-tags.ts';
 import { runbook } from './runbook/runbook.ts';
 import { releaseInImageTag } from './upgrade/releases.ts';
 import { condenseJsonLog } from './config/logging.ts';
@@ -68,7 +68,8 @@ export const openStackOperator = defineOperator({
   version: API_VERSION,
   olderStateAdvice:
     'Back up the cloud with version 0.2.0, and restore the backup into a new control plane. With an external database, keep the encryption keys and hand over the databases instead. For the steps, see docs/installation/upgrade-operator.md',
-  settings: { imagePrefix: 'quay.io/openstack.kolla', distro: 'ubuntu' },
+  settings: { imagePrefix: kollaImagePrefix, distro: 'ubuntu' },
+  architectures: { names: ['amd64', 'arm64'], ofImage: architectureOfImage },
   annotations,
   annotationFormats: [
     [

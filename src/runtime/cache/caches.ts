@@ -59,11 +59,11 @@ export class Caches {
         .map((managed) => [qualifiedResourceName(managed.type), managed.type]),
     );
     for (const type of [...managedTypes.values(), Builtin.Pod]) {
-      this.#add(
-        type,
-        `${Label.managedBy}=${operator.name}`,
-        type === Builtin.Pod ? { ...indexByNamespace, ...indexByOwner } : { ...indexByOwner, incompatible },
-      );
+      this.#add(type, `${Label.managedBy}=${operator.name}`, {
+        ...indexByNamespace,
+        ...indexByOwner,
+        ...(type !== Builtin.Pod && { incompatible }),
+      });
     }
   }
 
@@ -150,7 +150,7 @@ export class Caches {
     return all.filter((candidate) => componentOf(candidate) === componentOf(object));
   }
 
-  /** Returns all cached objects of a type in a namespace. Only custom resources and Pods have this index. */
+  /** Returns all cached objects of a type in a namespace. */
   inNamespace<T extends KubeObject>(type: ResourceType<T>, namespace: string): Cached<T>[] {
     return (this.#store(type)?.byIndex('namespace', namespace) ?? []) as Cached<T>[];
   }

@@ -2,6 +2,8 @@
 import { generatePrivateKeyPem, issueCertificate } from '../../effects/certificate.ts';
 import { isObject } from '../../kube/difference.ts';
 import {
+  asWorkload,
+  omitUndefined,
   apiVersionOf,
   Builtin,
   ofType,
@@ -20,6 +22,9 @@ import { markNodeReady, matchesNodeSelection } from '../sandbox/nodes/nodes.ts';
 import type { StoreEvent } from '../sandbox/store/store.ts';
 import type { ClusterCopy } from './cluster-copy.ts';
 import { lastAppliedAnnotation } from './manifests.ts';
+import { findNamespaceArchitecture } from '../../machines/engine/architecture.ts';
+import { architectureLabel } from '../../kube/node-fit.ts';
+import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
 
 const unknownKindAssumptions: Readonly<Record<string, string>> = {
   Namespace: 'The namespace allows privileged Pods.',
@@ -39,6 +44,7 @@ export class Assumptions {
   ]);
   readonly #api: SandboxApi;
   readonly #copy: ClusterCopy;
+  readonly #architecture: string | undefined;
   readonly #key: string;
   readonly #secretKeys: readonly string[];
   readonly #assumedSecrets = new Set<string>();
@@ -48,6 +54,11 @@ export class Assumptions {
     const resources = kinds.flatMap((kind) => kind.managedResources);
     this.#secretKeys = [...userSecretKeys, ...resources.flatMap(({ requiredKey }) => requiredKey ?? [])];
     [this.#api, this.#copy, this.#key] = [api, copy, generatePrivateKeyPem(api.random, 'ECDSA-P256')];
+    const operator = getOperatorOf(kinds);
+    const workloads = copy.objects.filter(
+      (object) => asWorkload(object) && object.metadata.labels?.[Label.managedBy] === operator.name,
+    );
+    this.#architecture = findNamespaceArchitecture(operator, copy.settings, workloads);
     for (const kind of copy.unknownKinds) this.used.add(unknownKindAssumptions[kind] ?? '');
   }
 
@@ -185,7 +196,8 @@ export class Assumptions {
 
   #addNode(labels: object, name = `node-${this.#api.generateNameSuffix()}`): void {
     markNodeReady(this.#api, this.#ensure(Builtin.Node, name));
-    const metadata = { labels: { 'kubernetes.io/hostname': name, ...labels } };
+    const architecture = omitUndefined({ [architectureLabel]: this.#architecture });
+    const metadata = { labels: { 'kubernetes.io/hostname': name, ...architecture, ...labels } };
     this.#api.mergePatch(Builtin.Node, { name }, { metadata });
   }
 

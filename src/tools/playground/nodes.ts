@@ -8,6 +8,7 @@ import { evictPod } from '../sandbox/http/eviction.ts';
 import { recordAt } from '../sandbox/json.ts';
 import { unfinishedPodsOnNode } from '../sandbox/nodes/node-faults.ts';
 import { manager } from './manifest.ts';
+import { kubeletLabels } from '../sandbox/nodes/nodes.ts';
 
 /** The control plane of the sample site. */
 export const site = { namespace: 'site', name: 'site' };
@@ -22,11 +23,15 @@ export function deploySite(api: SandboxApi, controlPlaneType: ResourceType): voi
     if (api.find(type, metadata) === undefined)
       api.create(type, { apiVersion: apiVersionOf(type), kind: type.kind, metadata, spec }, { manager });
   };
-  const labelsOf = (name: string) => ({ 'kubernetes.io/hostname': name, 'kubernetes.io/os': 'linux' });
   const prefix = `${site.namespace}.${site.name}`;
-  for (const name of ['sandbox-node-2', 'sandbox-node-3']) create(Builtin.Node, { name, labels: labelsOf(name) }, {});
+  for (const name of ['sandbox-node-2', 'sandbox-node-3'])
+    create(Builtin.Node, { name, labels: kubeletLabels(name) }, {});
   for (const name of ['compute-1', 'compute-2', 'compute-3']) {
-    const labels = { ...labelsOf(name), [computeLabel]: `${prefix}-nova`, [`${API_GROUP}/network`]: `${prefix}-ovn` };
+    const labels = {
+      ...kubeletLabels(name),
+      [computeLabel]: `${prefix}-nova`,
+      [`${API_GROUP}/network`]: `${prefix}-ovn`,
+    };
     const taints = [{ key: 'compute', effect: 'NoSchedule' }];
     create(Builtin.Node, { name, labels, annotations: { 'sim/instances': '4' } }, { taints });
   }

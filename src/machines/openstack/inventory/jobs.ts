@@ -32,7 +32,7 @@ export function getKeystone(scope: Scope): KeystoneResource | undefined {
 export function inventoryContainer(scope: Scope, id: string, script: PythonProgram): Omit<ContainerOptions, 'name'> {
   const keystone = getKeystone(scope)!;
   const { nodeSelector, tolerations, region = '' } = keystone.spec ?? {};
-  const image = dependencyImage(scope, 'identity', 'keystone');
+  const image = dependencyImage(scope, 'identity', 'keystone', { nodeSelector });
   const container = adminContainer(keystone, image, script, managedResourceName(scope, 'config'));
   return {
     ...container,

@@ -3,8 +3,11 @@
 import * as z from 'zod';
 import type { OperatorConfig } from '../../engine/operator-definition.ts';
 import { celValidations, patternStringField } from '../../resources/field-validation.ts';
-import { imageNameInRelease, supportedReleases } from '../upgrade/releases.ts';
+import { imageTag, releaseInImageTag, imageNameInRelease, supportedReleases } from '../upgrade/releases.ts';
+import { desiredArchitecture } from '../../engine/architecture.ts';
 
+export const kollaImagePrefix = 'quay.io/openstack.kolla';
+const armSuffix = '-aarch64';
 const imageNamePattern = /^[a-z][-a-z0-9]{0,62}$/;
 
 const imagePin = z
@@ -82,15 +85,11 @@ export function resolveImage(
   return isPinned(former) && (!isPinned(current) || listUsedImages().includes(former)) ? former : current;
 }
 
-function formatImage(
-  { imagePrefix, distro }: OperatorConfig,
-  spec: object | undefined,
-  name: string,
-  release: string,
-): string {
+function formatImage(settings: OperatorConfig, spec: object | undefined, name: string, release: string): string {
   const { imagePins = [] }: ImagePinsSpec = spec ?? {};
-  const repository = `${imagePrefix}/${name}`;
-  if (imagePins.length === 0) return `${repository}:${release}-${resolveDistro(distro, release)}`;
+  const repository = `${settings.imagePrefix}/${name}`;
+  if (imagePins.length === 0)
+    return `${repository}:${release}-${resolveDistro(settings.distro, release, desiredArchitecture(settings, spec))}`;
   const pin = imagePins.find((each) => each.release === release);
   if (pin !== undefined && pin.digests === undefined) return `${repository}:${pin.tag}`;
   const digest = pin?.digests?.[name];
@@ -114,11 +113,24 @@ const allBases = Object.entries(supportedReleases).flatMap(([since, { baseDistro
  * Returns the part of Kolla's tag that follows the release. A base that Kolla has used, such as `debian-bookworm`,
  * stands for its family. Any other value is the suffix of a custom build, and is returned unchanged.
  */
-function resolveDistro(distro: string, release: string): string {
+function resolveDistro(distro: string, release: string, architecture: string | undefined): string {
   const base = distro.replace(/-aarch64$/, '');
   const [family] = base.split('-');
   const bases = allBases.filter(({ name }) => name.startsWith(`${family}-`));
-  if (base !== family && !bases.some(({ name }) => name === base)) return distro;
   const current = bases.findLast(({ since }) => since <= release) ?? bases[0];
-  return distro.replace(base, current?.name ?? base);
+  if (current === undefined || (base !== family && !bases.some(({ name }) => name === base))) return distro;
+  return `${current.name}${base !== distro || architecture === 'arm64' ? armSuffix : ''}`;
+}
+
+/** Returns the architecture of an image with Kolla's suffix for Arm, or of any other image in Kolla's registry. */
+export function architectureOfImage(image: string): 'amd64' | 'arm64' | undefined {
+  if (imageTag(image).includes(armSuffix)) return 'arm64';
+  return image.startsWith(`${kollaImagePrefix}/`) ? 'amd64' : undefined;
+}
+
+/** Returns false for an Arm image in Kolla's registry whose distribution Kolla does not publish for its release. */
+export function isPublishedImage(image: string): boolean {
+  if (!image.startsWith(`${kollaImagePrefix}/`) || architectureOfImage(image) !== 'arm64') return true;
+  const families = supportedReleases[releaseInImageTag(image) ?? '']?.armDistros;
+  return families?.some((family) => imageTag(image).includes(`-${family}-`)) ?? true;
 }

@@ -1,5 +1,6 @@
 import type { CelValidationRule } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
+import type { PodScheduling } from '../../resources/pods/pod-spec.ts';
 import {
   desiredRelease,
   dependencyRelease,
@@ -17,13 +18,21 @@ export function imageFor<Spec extends ImageSpec>(scope: RenderContext<Spec>, nam
 /**
  * Returns the image of a dependency, such as MariaDB. Use it for any Pod that receives the dependency's password. A
  * user chooses this resource's own image, so that image could leak the password.
+ *
+ * @param placement The spec whose node selector the Pod uses. The dependency may run on another architecture.
  */
-export function dependencyImage<Spec>(scope: RenderContext<Spec>, dependency: string, name: string): string {
+export function dependencyImage<Spec>(
+  scope: RenderContext<Spec>,
+  dependency: string,
+  name: string,
+  placement = scope.cr.spec as Pick<PodScheduling, 'nodeSelector'>,
+): string {
   const { object } = scope.dependency(dependency);
+  const spec = { ...object?.spec, nodeSelector: placement.nodeSelector };
   const listUsedImages = () => (object === undefined ? [] : scope.deployedImages(object));
   return (
     object?.spec?.image ??
-    resolveImage(scope.settings, object?.spec, name, dependencyRelease(scope, dependency), listUsedImages)
+    resolveImage(scope.settings, spec, name, dependencyRelease(scope, dependency), listUsedImages)
   );
 }
 

@@ -22,6 +22,8 @@ export interface OpenStackRelease {
    * `DEFAULT_BASE_TAGS` on the release's Kolla branch.
    */
   readonly baseDistros?: readonly string[];
+  /** The distributions that Kolla also publishes for Arm. Source: the Zuul jobs on the release's Kolla branch. */
+  readonly armDistros?: readonly string[];
   /**
    * The images that Kolla has renamed in this release, by the name that the kinds use. Later releases keep the new
    * name. Source: the release's Kolla branch, whose names are in `test/support/kolla-images`.
@@ -46,12 +48,14 @@ export const supportedReleases: Readonly<Record<string, OpenStackRelease>> = {
     oldestComputeRelease: '2024.1',
     minPythonVersion: '3.9',
     baseDistros: ['debian-bookworm', 'rocky-9', 'ubuntu-noble'],
+    armDistros: ['debian'],
   },
   '2025.2': {
     slurp: false,
     oldestComputeRelease: '2025.1',
     minPythonVersion: '3.10',
     baseDistros: ['debian-bookworm', 'rocky-10', 'ubuntu-noble'],
+    armDistros: ['debian'],
     compatibleWith: ['2025.1'],
   },
   '2026.1': {
@@ -59,12 +63,14 @@ export const supportedReleases: Readonly<Record<string, OpenStackRelease>> = {
     oldestComputeRelease: '2025.1',
     minPythonVersion: '3.10',
     baseDistros: ['debian-trixie', 'rocky-10', 'ubuntu-noble'],
+    armDistros: ['debian', 'ubuntu'],
     compatibleWith: ['2025.1', '2025.2'],
   },
   '2026.2': {
     slurp: false,
     oldestComputeRelease: '2026.1',
     minPythonVersion: '3.11',
+    armDistros: ['debian', 'rocky', 'ubuntu'],
     renamedImages: { keystone: 'keystone-api' },
     compatibleWith: ['2026.1'],
   },

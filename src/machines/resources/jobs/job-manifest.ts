@@ -14,6 +14,7 @@ import { migrationPodSettings } from './migration-job.ts';
 import { getDeadlineSeconds } from './job-failure.ts';
 import { countFailures } from './job-phase.ts';
 import type { JobOptions } from './job-options.ts';
+import { withArchitecture } from '../../engine/architecture.ts';
 
 export function buildJobManifest<Spec>(
   scope: RenderContext<Spec>,
@@ -60,7 +61,7 @@ export function buildJobManifest<Spec>(
           },
           annotations: { ...protection?.annotations },
         }),
-        spec: applyOverrides(pod, listOverrides(scope, options.id)),
+        spec: withArchitecture(scope, applyOverrides(pod, listOverrides(scope, options.id))),
       }),
     },
   };

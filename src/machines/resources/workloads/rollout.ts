@@ -3,6 +3,7 @@ import type { V1DeploymentCondition, V1DeploymentStatus } from '@kubernetes/clie
 import type { EntryUpdates } from '../../engine/checkpoint-entry.ts';
 import type { CachedPod } from '../../engine/render-context.ts';
 import type { WithPodTemplate, Deployment, DaemonSet, StatefulSet, Wire, Workload } from '../../../kube/object.ts';
+import { architectureLabel } from '../../../kube/node-fit.ts';
 
 /** The progress of a workload's rollout, derived from the workload status. */
 export interface RolloutStatus {
@@ -161,8 +162,9 @@ export function daemonSetRolloutStatus(live: DaemonSet): RolloutStatus {
 
 /** Formats the labels that a node needs to run the DaemonSet. */
 function formatNodeSelector(live: DaemonSet): string {
-  const labels = Object.entries(live.spec?.template.spec?.nodeSelector ?? {});
-  return labels.map(([key, value]) => `${key}=${value}`).join(' and ');
+  const { [architectureLabel]: architecture, ...selector } = live.spec?.template.spec?.nodeSelector ?? {};
+  const labels = Object.entries(selector).map(([key, value]) => `${key}=${value}`);
+  return [...labels, ...(architecture === undefined ? [] : [`the architecture ${architecture}`])].join(' and ');
 }
 
 export function isGenerationObserved({ metadata, status }: Workload): boolean {

@@ -4,6 +4,7 @@ import { SimulatedController, enqueueObject, objectRefFromKey } from '../control
 import { isJsonEqual, type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { matchesLabelSelector } from '../store/selector.ts';
 import { toKubernetesTime } from '../../../kube/time.ts';
+import { architectureLabel } from '../../../kube/node-fit.ts';
 
 /** The definition of a node in the simulated cluster. */
 export interface SimulatedNode {
@@ -28,21 +29,21 @@ export function startNodeController(
     enqueueObject,
   );
   for (const { name, labels, taints, address } of nodes) {
-    const defaultLabels = {
-      'kubernetes.io/hostname': name,
-      'kubernetes.io/os': 'linux',
-      'kubernetes.io/arch': 'amd64',
-    };
     const created = api.create(Builtin.Node, {
       apiVersion: 'v1',
       kind: 'Node',
-      metadata: { name, labels: { ...defaultLabels, ...labels } },
+      metadata: { name, labels: { ...kubeletLabels(name), ...labels } },
       spec: taints === undefined ? {} : { taints },
     });
     // Mark each initial node as ready immediately, without waiting for the node controller.
     markNodeReady(api, created, address);
   }
   return controller;
+}
+
+/** Returns the labels with which a simulated kubelet registers its node. */
+export function kubeletLabels(name: string): Record<string, string> {
+  return { 'kubernetes.io/hostname': name, 'kubernetes.io/os': 'linux', [architectureLabel]: 'amd64' };
 }
 
 /** Returns true if two versions of a node have the same labels, spec and allocatable resources. */
@@ -158,13 +159,12 @@ export function markNodeReady(api: SandboxApi, node: KubeObject, address = getNo
       condition('Ready', 'True', 'KubeletReady', 'kubelet is posting ready status'),
     ],
     daemonEndpoints: { kubeletEndpoint: { Port: 0 } },
-    nodeInfo: NODE_INFO,
+    nodeInfo: { architecture: node.metadata.labels?.[architectureLabel] ?? 'amd64', ...NODE_INFO },
   };
   api.setStatus(Builtin.Node, node.metadata, status);
 }
 
 const NODE_INFO = {
-  architecture: 'amd64',
   bootID: '',
   containerRuntimeVersion: 'sandbox',
   kernelVersion: 'sandbox',

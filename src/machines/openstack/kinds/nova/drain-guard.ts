@@ -34,6 +34,7 @@ import type { LibvirtSpec } from './libvirt.ts';
 import { MANAGED_BY } from '../../operator.ts';
 import { applyOverrides, listOverrides } from '../../../resources/pods/overrides.ts';
 import { defaultNodePriorityClass } from '../../pods/kolla-pod.ts';
+import { withArchitecture } from '../../../engine/architecture.ts';
 
 const guardId = 'drain-guard';
 const guardReplicas = 2;
@@ -182,9 +183,12 @@ export function drainGuards<Spec extends LibvirtSpec>(options: {
           labels: { ...podLabels(scope, host), [Label.managedBy]: MANAGED_BY },
         }),
         // A guard runs no program, so the variables and files for all of Nova are no reason to replace it.
-        spec: applyOverrides(
-          guardPodSpec(scope, host, options.user),
-          listOverrides(scope, guardComponent(host), true).filter(({ isNamed }) => isNamed),
+        spec: withArchitecture(
+          scope,
+          applyOverrides(
+            guardPodSpec(scope, host, options.user),
+            listOverrides(scope, guardComponent(host), true).filter(({ isNamed }) => isNamed),
+          ),
         ),
       },
     })),

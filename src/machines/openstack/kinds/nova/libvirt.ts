@@ -29,6 +29,8 @@ import { migrationAddressContainer, migrationMount } from './migration-network.t
 import { libvirtSecretsId } from '../../ceph/instance-users.ts';
 import { rbdDiskOptions, type StorageSpec } from './storage.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
+import { architectureOfImage } from '../../pods/image-tags.ts';
+import { desiredArchitecture } from '../../../engine/architecture.ts';
 
 /** The fields of the Nova spec that the libvirt Pod depends on. */
 export interface LibvirtSpec extends ImageSpec {
@@ -97,7 +99,7 @@ export function libvirtConfigFiles(scope: RenderContext<LibvirtSpec>): FileTempl
 }
 
 /** Returns the `nova.conf` sections for a compute host that runs instances with libvirt. */
-export function libvirtConfigSections(scope: RenderContext<StorageSpec>): IniSections {
+export function libvirtConfigSections(scope: RenderContext<StorageSpec & LibvirtSpec>): IniSections {
   return {
     libvirt: {
       virt_type: scope.cr.spec.virtType,
@@ -109,6 +111,7 @@ export function libvirtConfigSections(scope: RenderContext<StorageSpec>): IniSec
       // Slow down an instance that changes its memory faster than it is copied. It would otherwise block a drain.
       live_migration_permit_auto_converge: true,
       ...rbdDiskOptions(scope),
+      ...armOptions(scope),
     },
     // Nova's own comparison can reject a host with an identical CPU, which would block every drain. libvirt still
     // checks the CPU when the migration starts.
@@ -117,6 +120,17 @@ export function libvirtConfigSections(scope: RenderContext<StorageSpec>): IniSec
       helper_command: 'sudo nova-rootwrap /etc/nova/rootwrap.conf privsep-helper --config-file /etc/nova/nova.conf',
     },
   };
+}
+
+/**
+ * An Arm instance has no free PCIe ports for new volumes and interfaces by default. Nova's default CPU mode on Arm is
+ * `host-passthrough`, which needs KVM. The mode `custom` defaults to the model `max`.
+ */
+function armOptions(scope: RenderContext<StorageSpec & LibvirtSpec>) {
+  const { settings, cr } = scope;
+  const architecture = architectureOfImage(libvirtContainer(scope).image) ?? desiredArchitecture(settings, cr.spec);
+  if (architecture !== 'arm64') return {};
+  return { num_pcie_ports: 16, ...(cr.spec.virtType === 'qemu' && { cpu_mode: 'custom' }) };
 }
 
 /** The SSH client configuration with which nova-compute copies disks to other nodes. */

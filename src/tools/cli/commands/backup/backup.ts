@@ -40,6 +40,7 @@ import {
 import { httpProxyOf } from '../../../../machines/resources/network/http-proxy.ts';
 import { UsageError } from '../../../../runtime/usage-error.ts';
 import { withPrograms } from '../../../../machines/resources/pods/program-volume.ts';
+import { architectureLabel } from '../../../../kube/node-fit.ts';
 
 interface Flags {
   readonly from?: string;
@@ -251,7 +252,7 @@ async function buildStorageJob(
     const message = `The command uses the image of Deployment/${name}, which does not exist yet. Wait until the control plane has deployed Glance.`;
     throw new CommandError(message, ExitCode.incomplete);
   });
-  const { containers, imagePullSecrets } = glance.spec?.template.spec ?? {};
+  const { containers, imagePullSecrets, nodeSelector } = glance.spec?.template.spec ?? {};
   const container = {
     ...baseContainer(find('MariaDB', `${controlPlane}-mariadb`), {}),
     ...archiveCommand(command, request, storage, {
@@ -266,6 +267,8 @@ async function buildStorageJob(
     podDefaults: () => ({}),
     settings: { pullSecret: imagePullSecrets?.[0]?.name },
   };
+  const pod = restrictedPodSpec(scope, container, 'Never');
+  const architecture = nodeSelector?.[architectureLabel];
   return {
     apiVersion: 'batch/v1',
     kind: 'Job',
@@ -276,7 +279,10 @@ async function buildStorageJob(
       activeDeadlineSeconds: Math.ceil(timeoutMs / 1000),
       template: withPrograms({
         metadata: jobPodMetadata(container.scheduling, { labels }),
-        spec: restrictedPodSpec(scope, container, 'Never'),
+        spec: {
+          ...pod,
+          ...(architecture && { nodeSelector: { ...pod.nodeSelector, [architectureLabel]: architecture } }),
+        },
       }),
     },
   } as const;

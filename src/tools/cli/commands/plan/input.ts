@@ -10,6 +10,7 @@ import { readLeaderInfo } from '../../../../runtime/leader-info.ts';
 import { UsageError } from '../../../../runtime/usage-error.ts';
 import { version } from '../../../../runtime/version.ts';
 import type { CommandContext } from '../../command.ts';
+import { detectArchitecture } from '../../../../runtime/node-architecture.ts';
 
 /** Returns an option that can be repeated. Its parsed value is a list of file names. */
 export function filesOption(flags: string, description: string): Option {
@@ -92,7 +93,8 @@ export async function findOperator(
       ? `The version of the operator is unknown, because Lease/${operator.name} in the namespace ${operatorNamespace} is unreadable or does not name it. The plan assumes version ${version}${override ? '' : ` with the default flags${operator.plugin === undefined ? '' : '. To set others, use --operator-flags'}`}.`
       : `The operator has version ${leader.version}, but this plugin simulates version ${version}. For an exact plan, use the plugin of version ${leader.version}.`;
   // An override has an IP family only if it sets the flag.
-  const settings = { ...operator.settings, ...leader?.settings, ...override };
+  const architecture = leader?.settings.architecture ?? (await detectArchitecture(client, operator));
+  const settings = { ...operator.settings, ...leader?.settings, architecture, ...override };
   return { operatorNamespace, settings, warnings: leader?.version === version ? [] : [warning] };
 }
 

@@ -10,6 +10,7 @@ import { checkGateways, checkIngressClasses } from './exposure.ts';
 import { renderCloud } from './render.ts';
 import { failed, passed, runChecks, type CheckResult, type Finding } from './result.ts';
 import { checkStorage } from './storage.ts';
+import { withNamespaceArchitecture, checkArchitecture } from './architecture.ts';
 
 /**
  * Checks whether a cluster can run the manifests. It sends only reads and dry runs, and needs no operator or CRDs.
@@ -23,7 +24,8 @@ export async function checkCluster(
   manifests: readonly KubeObject[],
   options: CopyOptions,
 ): Promise<{ results: CheckResult[]; objects: readonly KubeObject[] }> {
-  const { objects, findings } = await renderCloud(kinds, manifests, options);
+  const settings = await withNamespaceArchitecture(client, options.namespace, options.settings);
+  const { objects, findings } = await renderCloud(kinds, manifests, { ...options, settings });
   const simulated = findings.map((finding) => Object.assign({ check: 'Manifests' }, finding));
   return { results: [...simulated, ...(await checkObjects(client, options.namespace, objects))], objects };
 }
@@ -36,6 +38,7 @@ export function checkObjects(
 ): Promise<CheckResult[]> {
   return runChecks({
     StorageClass: () => checkStorage(client, namespace, objects),
+    Architecture: () => checkArchitecture(client, objects),
     Capacity: () => checkCapacity(client, objects),
     Distribution: () => checkDistribution(client, objects),
     'Pod Security': () => checkAdmission(client, namespace, objects),

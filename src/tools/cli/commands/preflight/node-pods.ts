@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { ignoreApiError } from '../../../../kube/errors.ts';
 import { sleep } from '../../../../kube/clock.ts';
-import { Builtin, ofType, refOf, type KubeObject, type Pod } from '../../../../kube/object.ts';
+import { omitUndefined, Builtin, ofType, refOf, type KubeObject, type Pod } from '../../../../kube/object.ts';
 import { KubernetesLabel } from '../../../../machines/engine/annotations.ts';
 import { hostAccessSELinuxOptions } from '../../../../machines/openstack/pods/kolla-pod.ts';
 import { findPodFailure, hasTerminalPhase } from '../../../../machines/resources/pods/pods.ts';
@@ -11,10 +11,11 @@ import type { CommandContext } from '../../command.ts';
 import { pluralize } from '../../format.ts';
 import { buildInspectCommand, evaluateNode, type NodeFacts } from './node-checks.ts';
 import { selectNodeTargets, type NodeTarget } from './node-requirements.ts';
-import { isNodeReady } from './objects.ts';
+import { matchesLabelSelector, isNodeReady } from './objects.ts';
 import { unknown, warning, type CheckResult } from './result.ts';
 import { jobPodMetadata } from '../../../../machines/resources/pods/pod-spec.ts';
 import { withPrograms } from '../../../../machines/resources/pods/program-volume.ts';
+import { architectureLabel } from '../../../../kube/node-fit.ts';
 
 interface NodePodOptions {
   readonly namespace: string;
@@ -49,9 +50,11 @@ export async function checkNodes(
     ];
   const options = { ...flags, image, imagePullSecrets: agent?.imagePullSecrets };
   const nodes = await client.list(Builtin.Node);
+  // The node agents do not run on a node with another architecture, and neither does their image.
+  const matchLabels = omitUndefined({ [architectureLabel]: agent?.nodeSelector?.[architectureLabel] });
   const targets = selectNodeTargets(
     objects,
-    nodes.items,
+    nodes.items.filter(({ metadata }) => matchesLabelSelector({ matchLabels }, metadata.labels)),
     (await client.list(Builtin.Pod, { namespace: options.namespace })).items,
   );
   const pods = await runPods(
