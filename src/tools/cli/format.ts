@@ -113,7 +113,7 @@ function formatHeadline(entries: readonly ResourceEntry<KindOutline>[]): string 
 }
 
 /** Keeps text on one line, so that a quoted error cannot imitate the output around it. */
-function toLine(text: string): string {
+export function toLine(text: string): string {
   return sanitizeForTerminal(text).replaceAll(/[\n\u2028\u2029]/g, ' ');
 }
 

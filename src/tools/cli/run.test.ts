@@ -296,6 +296,16 @@ describe('kubectl openstack', () => {
     expect(await runCliCommand('history', 'keystone/keystone', '--revision', '9')).not.toBe(0);
   });
 
+  it('history --revision escapes the characters that control a terminal', async () => {
+    await startCliFixtureWithKeystone();
+    await cliTestCluster.apply('Keystone', 'keystone', { podAnnotations: { a: 'b\u009b', c: 'd\u202e' } });
+    await cliTestCluster.clock.advance(60_000);
+    for (const format of [[], ['-o', 'json']]) {
+      expect(await runCliCommand('history', 'keystone/keystone', '--revision', '2', ...format)).toBe(0);
+      expect(capturedStdout).toMatch(/"b\\u009b".*"d\\u202e"/s);
+    }
+  });
+
   it('history without a name covers all resources, oldest first, and --since omits older entries', async () => {
     await runKeystoneFor(3_600_000);
     await cliTestCluster.apply('Memcached', 'another');

@@ -358,6 +358,26 @@ describe('the web UI', () => {
     expect(text).toContain('<h1>');
   });
 
+  it('escapes the characters that control a terminal in JSON', async () => {
+    await cloud.apply('Keystone', 'keystone');
+    const { apiVersion, kind, metadata } = cloud.cr('Keystone', 'keystone')!;
+    cloud.world.api.create(Builtin.Event, {
+      apiVersion: 'events.k8s.io/v1',
+      kind: 'Event',
+      metadata: { namespace: 'default', name: 'note' },
+      eventTime: '2026-01-01T00:00:00.000000Z',
+      reportingController: 'other-controller',
+      reportingInstance: 'one',
+      action: 'Tell',
+      reason: 'Spoke',
+      type: 'Warning',
+      note: 'a\u009bb\u202ec',
+      regarding: { apiVersion, kind, namespace: 'default', name: 'keystone', uid: metadata.uid },
+    });
+    const { text } = await requestPath('/api/v1/resources/Keystone/default/keystone/events');
+    expect(text).toContain(String.raw`"a\u009bb\u202ec"`);
+  });
+
   it('escapes markup in status messages and query parameters', async () => {
     const xssPayload = '<img src=x onerror=alert(1)>';
     await cloud.apply('Keystone', 'keystone', {}, { annotations: { note: xssPayload } });

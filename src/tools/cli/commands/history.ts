@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Option } from 'commander';
-import { stringify } from 'yaml';
 import {
   buildActivityTimeline,
   describeEntry,
@@ -23,6 +22,7 @@ import { UsageError } from '../../../runtime/usage-error.ts';
 import { allNamespacesOption, ExitCode, outputOption, parseDurationMs, toJson } from '../command.ts';
 import type { CommandDefinition } from '../command.ts';
 import { loadResources, optionalResourceArgument, selectResources } from '../resources.ts';
+import { toYaml } from '../yaml.ts';
 import { formatDuration, formatMessageTable, formatTable } from '../format.ts';
 
 export const historyCommand: CommandDefinition<{
@@ -67,7 +67,7 @@ export const historyCommand: CommandDefinition<{
       );
     if (revision !== undefined && cr !== undefined) {
       const manifest = buildManifest(cr, revision);
-      cli.print(output === 'json' ? toJson(manifest) : stringify(manifest, { version: '1.1', lineWidth: 0 }));
+      cli.print(output === 'json' ? toJson(manifest) : toYaml(manifest));
       return ExitCode.success;
     }
     const items = buildActivityTimeline(selected, others)

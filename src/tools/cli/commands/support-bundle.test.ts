@@ -47,7 +47,9 @@ it('prints the status and logs, and redacts Secret values in every encoding', as
       kubectlCalls.push(args.join(' '));
       return Promise.resolve('');
     },
-    readLog: fakeLogReader(() => [...leaks, `X-Auth-Token: ${token}`, 'all is well'].join('\n')),
+    readLog: fakeLogReader(() =>
+      [...leaks, `X-Auth-Token: ${token}`, 'a\u001b[2J\u009b\u202e', 'all is well'].join('\n'),
+    ),
   });
   let code: number | undefined;
   void runCli(['support-bundle', '--context', 'prod'], cli).then((exitCode) => (code = exitCode));
@@ -66,6 +68,7 @@ it('prints the status and logs, and redacts Secret values in every encoding', as
       expect(output.includes(Buffer.from(value).toString(encoding)), secretName).toBe(false);
   }
   expect(output).not.toContain('aB3-_');
+  expect(output).toContain('\na\ufffd[2J\ufffd\ufffd\n');
   cloud.stop();
 });
 

@@ -1,6 +1,7 @@
 import { stringify } from 'yaml';
 import { ignoreApiError } from '../../../kube/errors.ts';
 import { listLogSources } from '../../../kube/pod-log.ts';
+import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { getOperatorOf } from '../../../machines/engine/operator-definition.ts';
 import { isRendered, listMaskedFiles, listSecretValues } from '../../plan/differences.ts';
 import { Builtin, type KubeObject, type Secret } from '../../../kube/object.ts';
@@ -28,8 +29,10 @@ export const supportBundleCommand: CommandDefinition = {
 async function printBundle({ cli, client, namespace = '', kubectlFlags, capture }: CommandContext): Promise<number> {
   const secrets = await Array.fromAsync(listPaginated(client, Builtin.Secret, { namespace, limit: 100 }));
   const secretValues = secrets.flatMap(valuesToRedact);
-  const printSection = (command: string, output: string): void =>
-    cli.print(`$ ${command}\n${redactTokens(redactSecrets(omitCompressed(output.trimEnd()), secretValues))}\n\n`);
+  const printSection = (command: string, output: string): void => {
+    const redacted = redactTokens(redactSecrets(omitCompressed(output.trimEnd()), secretValues));
+    cli.print(sanitizeForTerminal(`$ ${command}\n${redacted}\n\n`));
+  };
   const printKubectl = async (...args: readonly string[]): Promise<void> =>
     printSection(`kubectl ${args.join(' ')}`, await cli.captureKubectl([...kubectlFlags, ...args]));
   const printPluginCommand = async (...args: readonly string[]): Promise<void> =>

@@ -1,5 +1,6 @@
 import { json, type Express, type Request, type Response } from 'express';
 import * as z from 'zod';
+import { escapeControlCharacters } from '../../../kube/sanitize.ts';
 import { getCompiledMachine, toPersistedSnapshot } from '../../../machines/engine/machine/next-state.ts';
 import { readStoredStatus } from '../../../machines/engine/status/stored-status.ts';
 import { findForbiddenKinds, type Authorizer } from '../access/access.ts';
@@ -391,7 +392,7 @@ async function handleRoute(
   const result = await route.handle({ context, authorizer, params, query, body, request, response });
   if (response.headersSent) return;
   if (!response.hasHeader('Cache-Control')) response.set('Cache-Control', 'no-store');
-  await sendTextResponse(request, response, 'json', JSON.stringify(result));
+  await sendTextResponse(request, response, 'json', escapeControlCharacters(JSON.stringify(result)));
 }
 
 /**

@@ -16,6 +16,7 @@ import {
   type CommandContext,
   type CommandDefinition,
 } from '../../command.ts';
+import { toLine } from '../../format.ts';
 import { loadResources } from '../../resources.ts';
 import { buildAdminJob, findStartBlocker, isJobRunning, podStartGraceMs, readJobLog } from './admin-job.ts';
 import { adviseOnStep, isHop, type Subject } from './advice.ts';
@@ -213,7 +214,7 @@ async function reportStartBlocker({ cli, client }: CommandContext, job: KubeObje
 }
 
 function formatStepResult({ step, ok, seconds, message }: StepResult): string {
-  return `${step.padEnd(8)} ${ok ? 'ok    ' : 'FAILED'} ${seconds.toFixed(1).padStart(6)} s  ${sanitizeForTerminal(message)}\n`;
+  return `${step.padEnd(8)} ${ok ? 'ok    ' : 'FAILED'} ${seconds.toFixed(1).padStart(6)} s  ${toLine(message)}\n`;
 }
 
 function parseStepResults(log: readonly string[]): StepResult[] {
