@@ -1,6 +1,6 @@
 /**
  * `node bench/commands.ts [--checkout FOLDER]` measures the CPU time of the commands in the README: `npm start` until the
- * cloud is Ready, and `status` and `plan` against that sandbox. `npm run bench:compare -- --on commands` runs it for
+ * cloud is Ready, and `status`, `plan`, `images` and `preflight` against that sandbox. `npm run bench:compare -- --on commands` runs it for
  * several commits.
  */
 import { spawn, spawnSync } from 'node:child_process';
@@ -11,6 +11,7 @@ import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseScriptArgs } from '../test/support/script-args.ts';
 import { readCpuSeconds } from './cpu.ts';
+import { median } from './median.ts';
 
 const { values } = parseScriptArgs({ options: { checkout: { type: 'string', default: '.' } } });
 const cwd = resolve(values.checkout);
@@ -26,6 +27,16 @@ const env = {
 };
 const report = (label: string, seconds: number): void => console.log(`${label}: ${seconds.toFixed(3)} CPU-s`);
 
+const [minimal, large] = ['samples/controlplane-minimal.yaml', 'samples/controlplane-all-services.yaml'].map((file) =>
+  resolve(file),
+);
+const manifestCommands = {
+  images: ['images', '-f', minimal!],
+  'images, all services': ['images', '-f', large!],
+  preflight: ['preflight'],
+  'preflight, all services': ['preflight', '-f', large!],
+};
+
 try {
   rmSync(join(cwd, 'node_modules', '.cache', 'node'), { recursive: true, force: true });
   await measureSandbox('first npm start');
@@ -37,6 +48,11 @@ try {
     report('status', Array.from({ length: 10 }, status).reduce((sum, seconds) => sum + seconds) / 10);
     const upgrade = `${read('samples/controlplane-minimal.yaml')}  release: "2026.2"\n`;
     report('plan', measurePlugin(kubeconfig, ['plan', '-f', '-'], 2, upgrade));
+    for (const [label, args] of Object.entries(manifestCommands)) {
+      // The first run extends the code cache of the command.
+      const [, ...runs] = Array.from({ length: 4 }, () => measurePlugin(kubeconfig, args, 0));
+      report(label, median(runs));
+    }
   });
 } finally {
   rmSync(cacheHome, { recursive: true });

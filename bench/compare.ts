@@ -9,7 +9,7 @@
  * `simulation` (a deployment and an upgrade on virtual time),
  * `cost` (the reference cloud on a real node), `supervision` (idle Galera, HAProxy and OVN database Pods),
  * `web` (the web UI in Chromium), `startup` (the start of the operator
- * and of the kubectl plugin) or `commands` (the CPU time of `npm start`, `status` and `plan`).
+ * and of the kubectl plugin) or `commands` (the CPU time of `npm start`, `status`, `plan`, `images` and `preflight`).
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
@@ -111,6 +111,10 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
       'npm start: CPU-s': /^npm start: ([\d.]+)/m,
       'status: CPU-s': /^status: ([\d.]+)/m,
       'plan: CPU-s': /^plan: ([\d.]+)/m,
+      'images: CPU-s': /^images: ([\d.]+)/m,
+      'images, all services: CPU-s': /^images, all services: ([\d.]+)/m,
+      'preflight: CPU-s': /^preflight: ([\d.]+)/m,
+      'preflight, all services: CPU-s': /^preflight, all services: ([\d.]+)/m,
     },
   },
   startup: {

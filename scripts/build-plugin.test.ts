@@ -77,13 +77,13 @@ describe('the code cache of the kubectl plugin', () => {
     expect(statSync(file).mtimeMs).toBe(extended.mtimeMs);
   });
 
-  it('is separate for the bundle of status', () => {
+  it.each(['status', 'images', 'preflight'])('is separate for %s', (command) => {
     const { cacheHome, file } = createCache();
     const { mtimeMs } = statSync(file);
-    runPlugin(cacheHome, ['status']);
+    runPlugin(cacheHome, [command]);
     runPlugin(cacheHome);
     expect(statSync(file).mtimeMs).toBe(mtimeMs);
-    expect(readdirSync(dirname(file))).toContain(basename(file).replace(/main$/, 'status'));
+    expect(readdirSync(dirname(file))).toContain(basename(file).replace(/main$/, `${command}.extended`));
   });
 
   it('is replaced if other users can write to it', () => {

@@ -12,10 +12,13 @@ import { brotliDecompressSync } from 'node:zlib';
 /** The two compressed bundles and their SHA-256 hash. The build inlines them. */
 declare const MAIN_BUNDLE: string, STATUS_BUNDLE: string, BUILD_HASH: string;
 
-const isStatus = process.argv[2] === 'status';
+const [command = '', ...args] = process.argv.slice(2);
+const isStatus = command === 'status';
+/** These commands run much code that the others do not use, and a larger cache takes longer to load. */
+const hasOwnCache = ['status', 'images', 'preflight'].includes(command);
 const buildName = `${BUILD_HASH}-${process.version}`;
 // V8 compares only the length of the source, so the name must identify the bundle.
-const cacheName = `${buildName}.${isStatus ? 'status' : 'main'}`;
+const cacheName = `${buildName}.${hasOwnCache ? command : 'main'}`;
 const markerName = `${cacheName}.extended`;
 /** `ExitCode.error`. Importing it would add Commander to this launcher. */
 const errorExitCode = 3;
@@ -25,7 +28,7 @@ const packed = Buffer.from(isStatus ? STATUS_BUNDLE : MAIN_BUNDLE, 'base64');
 const source = brotliDecompressSync(packed, { chunkSize: 6 * packed.length }).toString();
 const script = new Script(source, { filename: 'kubectl-openstack', cachedData });
 const isMissing = cachedData === undefined || script.cachedDataRejected === true;
-const shouldExtend = isStatusQuery() && (isMissing || tryCache(isExtended) === false);
+const shouldExtend = isShortQuery() && (isMissing || tryCache(isExtended) === false);
 // This stops the bundle from changing the V8 flags.
 if (shouldExtend) process.env['WRITE_CODE_CACHE'] = 'true';
 (script.runInThisContext() as (load: NodeJS.Require) => void)(require);
@@ -34,10 +37,9 @@ if (isMissing) tryCache(writeCache);
 // A command that has reached the cluster has also compiled the Kubernetes client, which all commands use.
 if (shouldExtend) process.on('exit', (code) => code < errorExitCode && tryCache(extendCache));
 
-/** Returns true for a short command that reads from the cluster. A long run discards unused compiled code. */
-function isStatusQuery(): boolean {
-  const [command = '', ...args] = process.argv.slice(2);
-  return ['status', 'why'].includes(command) && !args.some((arg) => /^(-A?[hw]|--help|--watch)/.test(arg));
+/** Returns true for a short command whose code the next run needs too. A long run discards unused compiled code. */
+function isShortQuery(): boolean {
+  return (hasOwnCache || command === 'why') && !args.some((arg) => /^(-A?[hw]|--help|--watch)/.test(arg));
 }
 
 function isExtended(directory: string): boolean {

@@ -14,7 +14,7 @@ import {
 import { Label } from '../../machines/engine/annotations.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { userSecretKeys } from '../../machines/engine/render-context.ts';
-import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
+import type { NotReadyCause, StoredResource } from '../../machines/engine/status/stored-status.ts';
 import type { SandboxApi } from '../sandbox/api/api.ts';
 import { recordAt, recordsAt } from '../sandbox/json.ts';
 import { type PodBehavior, passWith } from '../sandbox/nodes/behavior.ts';
@@ -90,12 +90,10 @@ export class Assumptions {
   }
 
   /** Reacts to a change of an object as the controllers outside the operator would. */
-  async respond({ type, resource, object, previous }: StoreEvent): Promise<void> {
+  async respond({ type, resource, object, previous }: Omit<StoreEvent, 'version'>): Promise<void> {
     if (type === 'DELETED' || this.#api.find(resource, object.metadata) === undefined) return;
     const { cause } = (object as StoredResource).status ?? {};
-    if (cause?.reason === 'SecretNotFound' && this.#copy.unknownKinds.includes('Secret'))
-      return this.#createUserSecret(cause.name);
-    if (cause !== undefined) this.#provideInput(cause, object['spec']);
+    if (cause !== undefined) await this.provideInput(cause, object['spec']);
     if (previous !== undefined && previous['spec'] === object['spec']) return;
     if (object.kind === 'DaemonSet' && this.#copy.unknownKinds.includes('Node'))
       this.#ensureNodes(recordAt(object, 'spec', 'template', 'spec', 'nodeSelector'), 1);
@@ -160,8 +158,9 @@ export class Assumptions {
     this.#assumedSecrets.add(name);
   }
 
-  /** Provides the key or the ConfigMap that a custom resource reports as missing, if the real one is unknown. */
-  #provideInput({ reason, name }: { readonly reason: string; readonly name: string }, spec: unknown): void {
+  /** Provides the Secret, key or ConfigMap that a custom resource reports as missing, if the real one is unknown. */
+  async provideInput({ reason, name }: Pick<NotReadyCause, 'reason' | 'name'>, spec: unknown): Promise<void> {
+    if (reason === 'SecretNotFound' && this.#copy.unknownKinds.includes('Secret')) await this.#createUserSecret(name);
     if (reason === 'SecretKeyNotFound') this.#addNamedKeys(name, spec);
     // The Secrets are unknown only if the copy has no object of the namespace.
     if (reason !== 'ConfigMapNotFound' || !this.#copy.unknownKinds.includes('Secret')) return;

@@ -1,14 +1,15 @@
 import { Option } from 'commander';
 import type { KubeObject } from '../../../kube/object.ts';
 import { podTemplateImages } from '../../../machines/engine/images.ts';
+import type { KindDefinition } from '../../../machines/engine/kind.ts';
 import type { OperatorConfig } from '../../../machines/engine/operator-definition.ts';
 import { backupImages } from '../../../machines/openstack/backup/images.ts';
 import { Annotation, defaultOperatorConfig } from '../../../machines/openstack/operator.ts';
 import { explainMissingPin } from '../../../machines/openstack/pods/image-tags.ts';
 import { approveAndRun, listApprovals } from '../../plan/approvals.ts';
 import { isBackupApproval } from '../../plan/schema.ts';
-import { createEmptyCopy } from '../../plan/cluster-copy.ts';
-import { describeObject } from '../../plan/manifests.ts';
+import { createEmptyCopy, type ClusterCopy } from '../../plan/cluster-copy.ts';
+import { describeObject, type Change } from '../../plan/manifests.ts';
 import type { Simulation } from '../../plan/simulation.ts';
 import { UsageError } from '../../../runtime/usage-error.ts';
 import { CommandError, type CommandContext, type CommandDefinition } from '../command.ts';
@@ -63,20 +64,10 @@ async function printImages(
     settings: { ...operatorFlags, allowPrivileged: true },
     time: Date.UTC(2026, 0, 6, 14, 1),
   });
-  // The simulation is loaded on demand, so that it does not delay the start of other commands.
-  const simulation = new (await import('../../plan/simulation.ts')).Simulation(cli.kinds, copy);
-  const images = new Set<string>();
-  simulation.world.api.store.subscribe(undefined, ({ object }) => {
-    for (const image of podTemplateImages(object)) images.add(image);
-  });
-  try {
-    for (const manifests of stages) {
-      await deploy(simulation, selectCloudObjects(cli.kinds, copy.namespace, manifests));
-      for (const image of listBackupImages(simulation)) images.add(image);
-    }
-  } finally {
-    simulation.stop();
-  }
+  const [first = [], second] = stages.map((manifests) => selectDeployed(cli.kinds, copy.namespace, manifests));
+  const images = await (second
+    ? listUpgradeImages(cli.kinds, copy, [first, second])
+    : listImages(cli.kinds, copy, first));
   if (images.size === 0)
     throw new UsageError('The manifests result in no Pods. Specify a file that contains an OpenStackControlPlane.');
   const [problem] = [...images].flatMap((image) => explainMissingPin(image) ?? []);
@@ -85,15 +76,62 @@ async function printImages(
   return 0;
 }
 
-/** @throws CommandError if a resource does not become Ready, because the list would then be incomplete. */
-async function deploy(simulation: Simulation, manifests: readonly KubeObject[]): Promise<void> {
+/** The simulation is loaded on demand, so that it does not delay the start of other commands. */
+async function listImages(
+  kinds: readonly KindDefinition[],
+  copy: ClusterCopy,
+  changes: readonly Change[],
+): Promise<Set<string>> {
+  const { deployFromScratch } = await import('../../plan/direct-deployment.ts');
+  const simulation = await deployFromScratch(kinds, copy, (empty) => empty.apply(changes));
+  try {
+    assertReady(simulation, changes);
+    return new Set([...simulation.listObjects().flatMap(podTemplateImages), ...listBackupImages(simulation)]);
+  } finally {
+    simulation.stop();
+  }
+}
+
+/** Runs the controller, because some images are used only in the intermediate states of an upgrade. */
+async function listUpgradeImages(
+  kinds: readonly KindDefinition[],
+  copy: ClusterCopy,
+  stages: readonly (readonly Change[])[],
+): Promise<Set<string>> {
+  const simulation = new (await import('../../plan/simulation.ts')).Simulation(kinds, copy);
+  const images = new Set<string>();
+  simulation.world.api.store.subscribe(undefined, ({ object }) => {
+    for (const image of podTemplateImages(object)) images.add(image);
+  });
+  try {
+    for (const changes of stages) {
+      simulation.apply(changes);
+      await simulation.run();
+      await approveAndRun(simulation, listApprovals(simulation).filter(isBackupApproval));
+      assertReady(simulation, changes);
+      for (const image of listBackupImages(simulation)) images.add(image);
+    }
+    return images;
+  } finally {
+    simulation.stop();
+  }
+}
+
+function selectDeployed(
+  kinds: readonly KindDefinition[],
+  namespace: string,
+  manifests: readonly KubeObject[],
+): Change[] {
   // A restore cannot complete without its storage.
-  const skipped = simulation.kinds.flatMap(({ type, plan }) => (plan.operation ? type.kind : []));
-  const objects = manifests.filter(({ kind }) => !skipped.includes(kind));
-  simulation.apply(objects.map((object) => ({ verb: 'apply', object: withoutPause(object) })));
-  await simulation.run();
-  await approveAndRun(simulation, listApprovals(simulation).filter(isBackupApproval));
-  const names = new Set(objects.map(describeObject));
+  const skipped = kinds.flatMap(({ type, plan }) => (plan.operation ? type.kind : []));
+  return selectCloudObjects(kinds, namespace, manifests)
+    .filter(({ kind }) => !skipped.includes(kind))
+    .map((object) => ({ verb: 'apply', object: withoutPause(object) }));
+}
+
+/** @throws CommandError if a resource is not Ready, because the list would then be incomplete. */
+function assertReady(simulation: Simulation, changes: readonly Change[]): void {
+  const names = new Set(changes.map(({ object }) => describeObject(object)));
   const problems = simulation
     .listUnready()
     .filter((cr) => names.has(describeObject(cr)))

@@ -276,6 +276,11 @@ export class SandboxApi {
     else if (!isJsonEqual(live, marked)) this.store.put(served.type, shareUnchanged(live, marked));
   }
 
+  /** Returns a UID that sorts after all earlier ones. */
+  generateUid(): string {
+    return `00000000-0000-4000-8000-${(++this.#serial).toString(16).padStart(12, '0')}`;
+  }
+
   /** Returns a unique five-character suffix for `metadata.generateName`. */
   generateNameSuffix(): string {
     let rest = (++this.#serial * 9_973_397) % NAME_SUFFIX_ALPHABET.length ** 5;
@@ -343,7 +348,7 @@ export class SandboxApi {
       ...rest,
       name,
       ...(generateName === undefined ? {} : { generateName }),
-      uid: `00000000-0000-4000-8000-${(++this.#serial).toString(16).padStart(12, '0')}`,
+      uid: this.generateUid(),
       creationTimestamp: toKubernetesTime(this.clock.now()),
       ...(served.hasGeneration ? { generation: 1 } : {}),
     };

@@ -1,4 +1,4 @@
-/** Finds the objects that manifests result in, by running the controller in a simulated cluster that lacks nothing. */
+/** Finds the objects that manifests result in, by deploying them in a simulated cluster that lacks nothing. */
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import type { KindDefinition } from '../../../../machines/engine/kind.ts';
 import { createEmptyCopy, type CopyOptions } from '../../../plan/cluster-copy.ts';
@@ -8,7 +8,7 @@ import { orPassed, unknown, type Finding } from './result.ts';
 import { defaultClassPlaceholder } from './storage.ts';
 
 export interface RenderedCloud {
-  /** The custom resources and their objects, except for Secrets. */
+  /** The custom resources and their objects, except for Secrets, sorted by name. */
   readonly objects: readonly KubeObject[];
   /** Reports whether the simulation completed. If it did not, `objects` is incomplete. */
   readonly findings: readonly Finding[];
@@ -21,18 +21,16 @@ export async function renderCloud(
   options: CopyOptions,
 ): Promise<RenderedCloud> {
   // The simulation is loaded on demand, so that it does not delay the start of other commands.
-  const { Simulation } = await import('../../../plan/simulation.ts');
-  const simulation = new Simulation(
-    kinds,
-    createEmptyCopy({ ...options, settings: { ...options.settings, allowPrivileged: true } }),
-  );
-  try {
-    const { api } = simulation.world;
+  const { deployFromScratch } = await import('../../../plan/direct-deployment.ts');
+  const copy = createEmptyCopy({ ...options, settings: { ...options.settings, allowPrivileged: true } });
+  const objects = selectCloudObjects(kinds, options.namespace, manifests);
+  const simulation = await deployFromScratch(kinds, copy, (empty) => {
+    const { api } = empty.world;
     for (const { metadata } of api.store.list(Builtin.StorageClass)) api.delete(Builtin.StorageClass, metadata);
     api.create(Builtin.StorageClass, defaultClassPlaceholder);
-    const objects = selectCloudObjects(kinds, options.namespace, manifests);
-    simulation.apply(objects.map((object) => ({ verb: 'apply', object })));
-    await simulation.run();
+    empty.apply(objects.map((object) => ({ verb: 'apply', object })));
+  });
+  try {
     const names = new Set(objects.map(describeObject));
     const problems = simulation
       .listUnready()
@@ -44,7 +42,10 @@ export async function renderCloud(
         ),
       );
     return {
-      objects: simulation.listObjects().filter(({ kind }) => kind !== 'Secret'),
+      objects: simulation
+        .listObjects()
+        .filter(({ kind }) => kind !== 'Secret')
+        .toSorted((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1)),
       findings: orPassed(problems, 'The custom resources are valid and become Ready in a simulation.'),
     };
   } finally {
