@@ -11,10 +11,12 @@ import { maxAffinityTerms } from '../src/machines/openstack/nodes/node-groups.ts
 import { maxCertificateAddresses } from '../src/machines/openstack/tls/certificate-secrets.ts';
 import { maxObjectBytes, maxSecretKeys, maxSpecBytes } from '../src/runtime/cache/transform.ts';
 import { maxChanges, maxDetailedChanges, maxRevisions, maxRuns } from '../src/runtime/history/retention.ts';
-import { buildCrdSchema } from '../src/tools/codegen/crd.ts';
+import { buildCrdSchema, defaultMaxNameLength } from '../src/tools/codegen/crd.ts';
 import { maxCheckedReferences } from '../src/tools/codegen/secret-policy.ts';
 import { maxRequestBytes } from '../src/tools/plan/remote-request.ts';
 import { maxConcurrentPerUser, maxQueuedPerUser } from '../src/tools/web/access/concurrency-limiter.ts';
+import { defaultMaxBodyBytes } from '../src/tools/web/api/routes.ts';
+import { maxYamlLength } from '../src/tools/web/pages/tabs/preview.ts';
 import { maxPlanMs } from '../src/tools/web/preview.ts';
 import { streamLimits } from '../src/tools/web/stream.ts';
 
@@ -56,6 +58,12 @@ function renderCollections(kinds: readonly KindDefinition[]): string {
     ];
   });
   return renderTable(['Entries', 'Fields'], rows);
+}
+
+function renderNameLengths(kinds: readonly KindDefinition[]): string {
+  const groups = Map.groupBy(kinds, ({ declaration }) => declaration.maxNameLength ?? defaultMaxNameLength);
+  const rows = [...groups].map(([limit, group]) => [String(limit), group.map(({ type }) => type.kind).join(', ')]);
+  return renderTable(['Characters', 'Kinds'], rows);
 }
 
 const objectLimits: readonly Row[] = [
@@ -145,6 +153,13 @@ const toolLimits: readonly Row[] = [
     'Run `kubectl openstack plan`.',
   ],
   [
+    'Text in the Preview form',
+    `${formatCount(maxYamlLength)} characters`,
+    'The form reports an error.',
+    'Enter only the fields to change.',
+  ],
+  ['Other request body of the HTTP API', formatSize(defaultMaxBodyBytes), 'HTTP 413', 'Use `plan --remote`.'],
+  [
     'HTTP requests of one user',
     `${maxConcurrentPerUser} in progress and ${maxQueuedPerUser} queued`,
     'HTTP 429',
@@ -173,6 +188,9 @@ export function renderLimitReference(kinds: readonly KindDefinition[]): string {
     '### Other custom resources',
     'A limit also applies to the same field in a section of the control plane. To select more nodes than `values` can name, give them a common label.',
     renderCollections(kinds.filter((kind) => !isInventory(kind))),
+    '## Names',
+    'The API server rejects a longer `metadata.name`, because the names of the managed objects have suffixes.',
+    renderNameLengths(kinds),
     '## Object sizes',
     renderTable(limitHeader, objectLimits),
     '## Nodes',

@@ -9,6 +9,7 @@ import { systemClock } from '../../src/runtime/system.ts';
 import { mergePatch } from '../../src/tools/sandbox/json.ts';
 import { admitCustomResource } from '../../src/tools/sandbox/schema/custom-resource.ts';
 import { findCelRule } from '../support/cel-rules.ts';
+import { buildLargeInventory, largeControlPlaneSections } from '../support/large-site.ts';
 import { byTier } from '../support/tier.ts';
 import { allowImages } from './allowed-images.ts';
 import { kubectl } from './kubectl.ts';
@@ -121,6 +122,15 @@ it.each(acceptedResourceCases)(
     expect(getKindDefinition(row).declaration.spec.parse(spec)).toEqual(spec);
   },
 );
+
+it.each([
+  { kind: 'OpenStackControlPlane', spec: { ovnNetwork: {}, ...largeControlPlaneSections } },
+  { kind: 'OpenStackInventory', spec: buildLargeInventory(1024, 4) },
+])('$kind › accepts a site with 1,000 compute nodes within the runtime budget of the rules', async (row) => {
+  const object = buildCustomResource(row, { namespace });
+  const { spec } = await client.create(getKindDefinition(row).type, object, { dryRun: true });
+  expect(spec).toMatchObject(row.spec);
+});
 
 it.each(acceptedUpdateCases)(
   '$kind › accepts $description and applies the rest of the patch',

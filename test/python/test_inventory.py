@@ -81,13 +81,14 @@ def cloud(monkeypatch):
     monkeypatch.setitem(sys.modules, "openstack", sdk)
     monkeypatch.setattr(keystone_client, "Keystone", lambda *_: keystone)
     monkeypatch.setattr(signal, "signal", lambda *_: None)
-    for name in ("AUTH_URL", "REGION", "REQUEST"):
+    for name in ("AUTH_URL", "REGION"):
         monkeypatch.setenv(name, name)
 
     def run(program, request, inventory="site"):
         problems = []
         files = defaultdict(str, REQUEST=base64.b64encode(gzip.compress(json.dumps(request).encode())).decode())
         monkeypatch.setenv("INVENTORY", inventory)
+        monkeypatch.setenv("REQUEST", "REQUEST" if request else "")
         monkeypatch.setattr(keystone_client, "read_file", files.__getitem__)
         monkeypatch.setattr(result, "exit_with_problem", lambda *problem: problems.append(problem))
         keystone.requests.clear()
@@ -140,12 +141,13 @@ def test_applies_long_host_lists_and_the_quotas_of_many_projects(cloud):
     assert cloud.nova.requests == ["GET /os-aggregates", *(f"GET /os-quota-sets/{name}" for name in names)]
 
 
-def test_revokes_the_roles_of_a_removed_project_but_not_those_of_another_inventory(cloud):
+@pytest.mark.parametrize("last_request", [build_identity([]), None])
+def test_revokes_the_roles_of_a_removed_project_but_not_those_of_another_inventory(cloud, last_request):
     cloud.run("apply_identity", build_identity(["b"]), "other")
     others = set(cloud.keystone.grants)
     cloud.run("apply_identity", build_identity(["a"]))
     assert len(cloud.keystone.grants) == 4
-    assert cloud.run("apply_identity", build_identity([])) == []
+    assert cloud.run("apply_identity", last_request) == []
     assert cloud.keystone.grants == others
 
 

@@ -8,6 +8,8 @@ import { buildStatusSchema } from './status-schema.ts';
 
 type Schema = Record<string, unknown>;
 
+export const defaultMaxNameLength = 32;
+
 /**
  * Builds the CustomResourceDefinition of a kind.
  *
@@ -226,7 +228,7 @@ function propertiesOf(schema: Schema): Record<string, Schema> {
  * Returns the CEL rule for `metadata.name`. The length limit leaves room for the suffixes in the names of managed
  * resources.
  */
-export function metadataNameRule(max = 32): CelValidationRule {
+export function metadataNameRule(max = defaultMaxNameLength): CelValidationRule {
   return {
     rule: `self.metadata.name.size() <= ${max} && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')`,
     message: `metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most ${max} characters`,

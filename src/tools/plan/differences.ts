@@ -80,6 +80,7 @@ export function compareFiles(
       const [oldText, newText] = [decode(oldFiles[file]), decode(newFiles[file])];
       if (!(file in oldFiles)) return { file, diff: ['+ (new file)'] };
       if (!(file in newFiles)) return { file, diff: ['- (removed file)'] };
+      if (file.endsWith('.base64')) return { file, diff: ['- (encoded data)', '+ (encoded data)'] };
       if ((oldText + newText).includes('-----BEGIN')) return { file, diff: [`- ${mask}`, `+ ${mask}`] };
       return { file, diff: compareLines(oldText, newText, secretValues, templates[file]) };
     });

@@ -156,9 +156,9 @@ function formatChange({ object, action, fields }: Plan['changes'][number]): stri
       [value ?? []].flat().map((item) => `${path}${Array.isArray(value) ? '[]' : ''}: ${JSON.stringify(item)}`),
     );
     // The unchanged items of a list are omitted, unless only their order changes.
-    const kept = removed.filter((line) => added.includes(line));
-    const isShown = (line: string): boolean =>
-      !kept.includes(line) || kept.length * 2 === removed.length + added.length;
+    const kept = new Set(removed).intersection(new Set(added));
+    const isReordered = removed.length === added.length && removed.every((line) => kept.has(line));
+    const isShown = (line: string): boolean => isReordered || !kept.has(line);
     return removed
       .filter(isShown)
       .map((line) => `- ${line}`)

@@ -59,7 +59,8 @@ const properties: Cases = [
 
 /** Returns the cases for a list of named entries. The limit case has the maximum number of copies of `entry`. */
 function entries(path: string, max: number, entry: object, cases: Cases): FieldValidationCases {
-  const item = (index: number) => ({ name: index === 1 ? 'Ubuntu 24.04 (R&D)' : `entry${index}`, ...entry });
+  const hasFreeName = (index: number): boolean => index === 1 && path !== 'accounts';
+  const item = (index: number) => ({ name: hasFreeName(index) ? 'Ubuntu 24.04 (R&D)' : `entry${index}`, ...entry });
   return {
     invalid: [
       ...objectListCases(path, max, item, [...required('name'), ...cases]),

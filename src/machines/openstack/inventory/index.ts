@@ -116,10 +116,9 @@ const config = configSecret<Spec>({
     return {
       ...(keystone && renderCAFile(keystone)),
       // A request can be several times as large as the spec, and a Secret holds 1 MiB.
-      'identity.request': [compressJson(buildIdentityRequest(scope))],
-      'resources.request': [compressJson(buildResourcesRequest(scope))],
-      'images.request': [compressJson(buildImagesRequest(scope))],
-      'revoke.request': [compressJson({ projects: [], accounts: [], assignments: [] })],
+      'identity.json.gz.base64': [compressJson(buildIdentityRequest(scope))],
+      'resources.json.gz.base64': [compressJson(buildResourcesRequest(scope))],
+      'images.json.gz.base64': [compressJson(buildImagesRequest(scope))],
     };
   },
 });
@@ -134,7 +133,7 @@ const identityJob = inventoryJob({
     return { 'account-password': scope.digest(digests.join()) };
   },
   container: (scope) => {
-    const container = inventoryContainer(scope, 'identity', identityScript);
+    const container = inventoryContainer(scope, identityScript, 'identity');
     return { ...container, mounts: [...container.mounts, { path: '/etc/passwords', secret: passwords.name(scope) }] };
   },
 });
@@ -185,7 +184,7 @@ const resourcesJob = inventoryJob({
   },
   // The quotas need the projects.
   follows: identityJob,
-  container: (scope) => inventoryContainer(scope, 'resources', resourcesScript),
+  container: (scope) => inventoryContainer(scope, resourcesScript, 'resources'),
 });
 
 /** Downloads use the proxy of Glance. With its own field, a spec could open the egress policy for any address. */
@@ -202,7 +201,7 @@ const imagesJob = inventoryJob({
   request: buildImagesRequest,
   dependencies: () => ['image'],
   container: (scope) => {
-    const container = inventoryContainer(scope, 'images', imagesScript);
+    const container = inventoryContainer(scope, imagesScript, 'images');
     const glance = getGlance(scope);
     return { ...container, env: { ...container.env, ...sharedProxyEnv(glance) }, caBundle: sharedCABundle(glance) };
   },
@@ -214,7 +213,7 @@ const onlyIf = (isNeeded: (spec: Spec) => boolean, job: ManagedResource<Spec>) =
 const revokeJob = jobResource<Spec>({
   id: 'revoke',
   inputs: ({ cr }) => ({ uid: cr.metadata.uid ?? '' }),
-  container: (scope) => inventoryContainer(scope, 'revoke', identityScript),
+  container: (scope) => inventoryContainer(scope, identityScript),
 });
 
 export const openStackInventory = defineKind(

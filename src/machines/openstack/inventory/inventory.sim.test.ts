@@ -3,7 +3,8 @@ import { expect, it } from 'vitest';
 import { backupSpec, startCloud } from '../../../../test/support/backup-cloud.ts';
 import { createCephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';
 import { createTestCa, isSignedByBundle } from '../../../../test/support/certificates.ts';
-import { buildLargeInventory, inventorySpec as spec } from '../../../../test/support/inventory.ts';
+import { inventorySpec as spec } from '../../../../test/support/inventory.ts';
+import { buildLargeInventory } from '../../../../test/support/large-site.ts';
 import { conditionOf, createReadyCluster, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { decompressJson } from '../../../kube/compressed-json.ts';
 import { Builtin } from '../../../kube/object.ts';
@@ -91,7 +92,7 @@ it.each([
   await cloud.clock.advance(10 * minute);
   expect(conditionOf(cloud.inventory(), 'ImagesApplied')).toMatchObject({ status: 'False', reason, message });
   expect([...cloud.reasons]).toEqual([reason]);
-  expect(parseRequest(cloud.readSecret('c-config', 'identity.request')).accounts).toEqual([]);
+  expect(parseRequest(cloud.readSecret('c-config', 'identity.json.gz.base64')).accounts).toEqual([]);
   expect(conditionOf(cloud.inventory(), 'IdentityApplied')?.status).toBe('True');
   expect(cloud.takeRuns().filter((name) => name === 'c-images')).toHaveLength(1 + attempts);
   expect(isReady(cloud.controlPlane())).toBe(true);
@@ -118,7 +119,7 @@ it('reports an entry that fails in a repetition, and recovers in the next one', 
 it('applies the other entries while a volume quota lacks Cinder, and that quota once Cinder runs', async () => {
   const { admin, edit, patch, clock, inventory, readSecret, takeRuns, settle, cr } = await startInventory();
   const listServices = () =>
-    parseRequest(readSecret('c-config', 'resources.request')).quotas.map(({ service }) => service);
+    parseRequest(readSecret('c-config', 'resources.json.gz.base64')).quotas.map(({ service }) => service);
   takeRuns();
   await edit({ projects: [{ name: 'team', quotas: { vcpus: 4, volumes: 2 } }] });
   await clock.advance(minute);
@@ -261,7 +262,7 @@ it.each([
   await cloud.apply(kind, 'c', { ...spec, projects, accounts: [{ ...account, roles: ['admin', 'member'] }] });
   await cloud.clock.advance(minute);
   cloud.stop();
-  const { assignments } = parseRequest(cloud.readSecret('c-config', 'identity.request'));
+  const { assignments } = parseRequest(cloud.readSecret('c-config', 'identity.json.gz.base64'));
   expect(assignments.map(({ role }) => role)).toEqual(expected);
   expect(conditionOf(cloud.cr(kind, 'c'), 'Ready')?.reason).toBe(reason);
   expect(conditionOf(cloud.cr(kind, 'c'), 'ImagesApplied')?.status).toBe('True');
@@ -339,7 +340,7 @@ it('revokes its accounts on deletion even if an entry has always failed, and the
 
 it('applies 1,024 projects, and keeps them and their history while an edit exceeds the size limit', async () => {
   const { edit, settle, inventory, readSecret, get, clock, takeRuns } = await startInventory();
-  const countAssignments = () => parseRequest(readSecret('c-config', 'identity.request')).assignments.length;
+  const countAssignments = () => parseRequest(readSecret('c-config', 'identity.json.gz.base64')).assignments.length;
   for (const members of [3, 4]) {
     await edit(buildLargeInventory(1024, members));
     await settle();

@@ -28,8 +28,8 @@ export function getKeystone(scope: Scope): KeystoneResource | undefined {
   return scope.dependency('identity').object as KeystoneResource | undefined;
 }
 
-/** Returns the container that runs `script` with the request `<id>.request` of the `-config` Secret. */
-export function inventoryContainer(scope: Scope, id: string, script: PythonProgram): Omit<ContainerOptions, 'name'> {
+/** Returns the container that runs `script` with the request `<id>.json.gz.base64` of the `-config` Secret, or with no entries. */
+export function inventoryContainer(scope: Scope, script: PythonProgram, id?: string): Omit<ContainerOptions, 'name'> {
   const keystone = getKeystone(scope)!;
   const { nodeSelector, tolerations, region = '' } = keystone.spec ?? {};
   const image = dependencyImage(scope, 'identity', 'keystone', { nodeSelector });
@@ -37,7 +37,12 @@ export function inventoryContainer(scope: Scope, id: string, script: PythonProgr
   return {
     ...container,
     // The entries are in a file, because the kubelet would expand `$(NAME)` in a variable.
-    env: { ...container.env, INVENTORY: scope.name, REGION: region, REQUEST: `${cloudsDirectory}/${id}.request` },
+    env: {
+      ...container.env,
+      INVENTORY: scope.name,
+      REGION: region,
+      REQUEST: id === undefined ? '' : `${cloudsDirectory}/${id}.json.gz.base64`,
+    },
     scheduling: { nodeSelector, tolerations },
   };
 }

@@ -1,6 +1,8 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { afterEach, expect, it } from 'vitest';
+import { createCephKeySecrets } from '../../../../test/support/ceph.ts';
 import { nodeOf, startComputeCluster, type ComputeCluster } from '../../../../test/support/compute-cluster.ts';
+import { largeControlPlaneSections } from '../../../../test/support/large-site.ts';
 import { mentioning } from '../../../../test/support/messages.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
@@ -195,4 +197,14 @@ it('gives all node agents a high priority unless the spec selects another class'
   const section = { nodePriorityClassName: 'high' };
   await cloud.change({ nova: section, neutron: section, ovnNetwork: section });
   await cloud.waitFor(() => classes().every((name) => name === 'high'));
+});
+
+it('deploys the maximum number of node groups, provider networks and volume backends', async () => {
+  cloud = await startComputeCluster();
+  await createCephKeySecrets(cloud.admin, namespace);
+  await cloud.admin.mergePatch(Builtin.Node, { name: 'n1' }, { metadata: { labels: { rack: '39' } } });
+  await cloud.change(largeControlPlaneSections);
+  await waitForPlacement({ 'c-nova-compute-rack-39': 'n1', 'c-ovn-controller-rack-39': 'n1' });
+  expect(computeConfigOf('c-nova-compute-rack-39')).toContain('reserved_host_memory_mb = 4135');
+  expect(conditionOf(cloud.cr('Cinder', 'c-cinder'), 'Ready')?.status).toBe('True');
 });

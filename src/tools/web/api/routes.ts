@@ -50,6 +50,8 @@ import {
 } from './schemas.ts';
 import { omitUndefined } from '../../../kube/object.ts';
 
+export const defaultMaxBodyBytes: number = 64 * 1024;
+
 const ListQuery = ResourceFilter.extend({
   limit: z.coerce.number().int().min(1).max(10_000).default(100),
   continue: z.string().optional(),
@@ -399,7 +401,7 @@ async function handleRoute(
  * Reads and parses the JSON request body. This function is not Express middleware, because the body must be read only
  * after authentication.
  */
-async function readJsonBody(request: Request, response: Response, limit = 64 * 1024): Promise<unknown> {
+async function readJsonBody(request: Request, response: Response, limit = defaultMaxBodyBytes): Promise<unknown> {
   const readJson = json({ limit });
   await new Promise<void>((resolve, reject) =>
     readJson(request, response, (error?: unknown) => (error === undefined ? resolve() : reject(error as Error))),

@@ -28,7 +28,10 @@ OWNER = OWNER_PREFIX + INVENTORY
 MAX_MESSAGE_LENGTH = 720
 
 signal.signal(signal.SIGTERM, lambda *_: sys.exit("Terminated before all entries were applied"))
-request = json.loads(gzip.decompress(base64.b64decode(read_file(os.environ["REQUEST"]))))
+# The Job that revokes everything needs no file, so it also works with a Secret that is out of date.
+request: Any = {"projects": [], "accounts": [], "assignments": []}
+if os.environ["REQUEST"]:
+    request = json.loads(gzip.decompress(base64.b64decode(read_file(os.environ["REQUEST"]))))
 keystone = Keystone(os.environ["AUTH_URL"], read_file("/etc/catalog/admin-password"))
 problems: list[tuple[str, bool]] = []
 

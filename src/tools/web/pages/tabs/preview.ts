@@ -71,7 +71,7 @@ async function previewFromYaml(tab: ResourceTabContext, text: string): Promise<P
  * The maximum length of YAML input from a user. The limit is low because parsing time grows quadratically with the
  * length.
  */
-const maxYamlLength = 2048;
+export const maxYamlLength = 2048;
 
 /** Parses user input as YAML. Aliases are rejected because they can be circular or expand exponentially. */
 function parseSpecYaml(text: string): unknown {
