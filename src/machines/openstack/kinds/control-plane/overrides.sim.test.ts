@@ -217,7 +217,7 @@ describe('the overrides of a control plane', () => {
 describe.each([
   ['Secret', { secretName: 'extra' }, ''],
   ['ConfigMap', { configMapName: 'extra' }, ''],
-  ['ConfigMap', { configMapName: 'extra' }, 'a'.repeat(100_000)],
+  ['ConfigMap', { configMapName: 'extra' }, 'a'.repeat(200_000)],
 ] as const)('the file of a %s (%#)', (type, source, padding) => {
   it('restarts its Pods when it changes, and outlasts its source', async () => {
     const cloud = await startKeystone();
@@ -270,16 +270,16 @@ it('copies binary files, follows removed keys, and reverts edits of the copy', a
   await cloud.waitFor(() => hasOnlyKeytab() && isReady(cloud.cr('Keystone', 'keystone')));
 });
 
-it('follows a change of the last of 100 files', async () => {
+it('follows a change of the last of 200 files', async () => {
   const cloud = await startKeystone();
   const setFiles = (data: object) => cloud.admin.mergePatch(Builtin.ConfigMap, { namespace, name: 'extra' }, { data });
   await cloud.setFile('ConfigMap', 'a');
-  await setFiles(Object.fromEntries(Array.from({ length: 99 }, (_, index) => [`x${index + 100}`, 'a'])));
+  await setFiles(Object.fromEntries(Array.from({ length: 199 }, (_, index) => [`x${index + 100}`, 'a'])));
   await cloud.override([{ files: [{ configMapName: 'extra' }] }]);
   const pods = cloud.listPods();
-  await setFiles({ x198: 'b' });
+  await setFiles({ x298: 'b' });
   await cloud.waitFor(() => cloud.listPods().some((uid) => !pods.includes(uid)));
-  expect(cloud.readFiles('keystone-api').data).toHaveProperty('x198', btoa('b'));
+  expect(cloud.readFiles('keystone-api').data).toHaveProperty('x298', btoa('b'));
 });
 
 it('repairs a workload and applies an edit after its Secret is deleted', async () => {
