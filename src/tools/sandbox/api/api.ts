@@ -154,7 +154,11 @@ export class SandboxApi {
   import(type: ResourceType, object: KubeObject): KubeObject {
     const served = this.registry.find(type);
     const { managedFields } = object.metadata;
-    if (managedFields !== undefined) this.#getOwnership(served, object).setEntries(managedFields);
+    if (managedFields !== undefined) {
+      const ownership = new ManagedFieldsTracker(served.topology);
+      ownership.setEntries(managedFields);
+      this.#setOwnership(object, ownership);
+    }
     return this.store.put(served.type, object);
   }
 
@@ -317,12 +321,12 @@ export class SandboxApi {
     const time = toKubernetesTime(this.clock.now());
     // Leave the server's default status out of the owned fields, because no field manager owns it.
     const ownedFields = served.hasStatus ? withStatus(defaulted, served.emptyObject['status']) : defaulted;
-    if (config === undefined) ownership.recordUpdate(writer, served.emptyObject, ownedFields, time);
-    else ownership.recordApply(writer, config, served.emptyObject, ownedFields, time);
+    if (config !== undefined) ownership.recordApply(writer, config, served.emptyObject, ownedFields, time);
+    else if (this.#tracksUpdate(type, write)) ownership.recordUpdate(writer, served.emptyObject, ownedFields, time);
     const next = withManagedFields(admitted, ownership);
     if (write.dryRun === true) return deepFreeze(next);
     const stored = this.store.put(type, next);
-    this.#ownership.set(stored.metadata.uid ?? '', ownership);
+    this.#setOwnership(stored, ownership);
     if (type.kind === 'CustomResourceDefinition') this.registry.register(stored);
     return stored;
   }
@@ -376,10 +380,8 @@ export class SandboxApi {
     const writer = writerOf(type, write, applied === undefined ? 'Update' : 'Apply');
     const time = toKubernetesTime(this.clock.now());
     if (applied !== undefined) ownership.recordApply(writer, applied.config, live, next, time, candidate !== live);
-    else if (!ownership.isEmpty) ownership.recordUpdate(writer, live, next, time);
-    if (served.hasGeneration && status === undefined && shouldIncrementGeneration(served, live, next)) {
-      next = { ...next, metadata: { ...next.metadata, generation: (live.metadata.generation ?? 0) + 1 } };
-    }
+    else if (!ownership.isEmpty && this.#tracksUpdate(type, write)) ownership.recordUpdate(writer, live, next, time);
+    if (status === undefined) next = withNextGeneration(served, live, next);
     next = withManagedFields(next, ownership);
     if (next === live || (applied !== undefined && isEqualIgnoringManagedFieldsTimes(live, next))) return live;
     return this.#commitUpdate(served, live, next, ownership, write);
@@ -394,7 +396,7 @@ export class SandboxApi {
     { dryRun }: SandboxWriteOptions,
   ): KubeObject {
     if (dryRun === true) return deepFreeze(next);
-    this.#ownership.set(live.metadata.uid ?? '', ownership);
+    this.#setOwnership(live, ownership);
     if (canRemoveFromStorage(next)) {
       // The DELETED watch event carries the object as it was before this update.
       this.#remove(served, live);
@@ -445,10 +447,18 @@ export class SandboxApi {
   }
 
   #getOwnership(served: ServedResourceType, object: KubeObject): ManagedFieldsTracker {
-    const uid = object.metadata.uid ?? '';
-    let ownership = this.#ownership.get(uid);
-    if (ownership === undefined) this.#ownership.set(uid, (ownership = new ManagedFieldsTracker(served.topology)));
-    return ownership;
+    return this.#ownership.get(object.metadata.uid ?? '') ?? new ManagedFieldsTracker(served.topology);
+  }
+
+  #setOwnership({ metadata: { uid = '' } }: KubeObject, ownership: ManagedFieldsTracker): void {
+    if (ownership.isEmpty) this.#ownership.delete(uid);
+    else this.#ownership.set(uid, ownership);
+  }
+
+  /** A copy of a cluster records no owner for the fields that only the simulated controllers write. */
+  #tracksUpdate(type: ResourceType, { manager, subresource }: SandboxWriteOptions): boolean {
+    const isDerived = subresource === 'status' || ['Pod', 'ReplicaSet', 'Event'].includes(type.kind);
+    return !(this.#options.isCopy === true && manager === undefined && isDerived);
   }
 
   /**
@@ -491,6 +501,11 @@ function writerOf(
 /** Returns the schema for type-checking a server-side apply. Some built-in kinds have none. */
 function structuralSchemaOf({ definition, type, shape }: ServedResourceType): ApplySchemaNode | undefined {
   return definition === undefined ? shape : getCompiledCrdSchema(definition, type.version).root;
+}
+
+function withNextGeneration(served: ServedResourceType, live: KubeObject, next: KubeObject): KubeObject {
+  if (!served.hasGeneration || !shouldIncrementGeneration(served, live, next)) return next;
+  return { ...next, metadata: { ...next.metadata, generation: (live.metadata.generation ?? 0) + 1 } };
 }
 
 function withManagedFields(object: KubeObject, { entries }: ManagedFieldsTracker): KubeObject {

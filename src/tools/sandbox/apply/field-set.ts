@@ -1,3 +1,4 @@
+import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import { isRecord, type JsonObject } from '../json.ts';
 import { mergeTopologyOfField, isAssociativeList, listItemKey, type MergeTopology } from './topology.ts';
 
@@ -112,14 +113,18 @@ export function toFieldsV1(fields: FieldSet): JsonObject {
   return (fields.serialized = Object.freeze(serialized));
 }
 
-/** Parses the `fieldsV1` value of a `metadata.managedFields` entry. */
-export function parseFieldsV1(serialized: JsonObject, isRoot = false): FieldSet {
+/** Parses the `fieldsV1` value of a `metadata.managedFields` entry. Values that share a part also share its set. */
+export function parseFieldsV1(serialized: JsonObject): FieldSet {
+  return withChanges(parseField(serialized), false);
+}
+
+const parseField: (serialized: JsonObject) => FieldSet = memoizeByIdentity((serialized: JsonObject) => {
   const children = Object.entries(serialized).filter(([key]) => key !== '.');
   return {
-    owned: !isRoot && (children.length === 0 || '.' in serialized),
-    children: new Map(children.map(([key, child]) => [key, parseFieldsV1(isRecord(child) ? child : {})] as const)),
+    owned: children.length === 0 || '.' in serialized,
+    children: new Map(children.map(([key, child]) => [key, parseField(isRecord(child) ? child : LEAF)] as const)),
   };
-}
+});
 
 /** Indexes list items by their FieldsV1 key, which identifies an item in `managedFields`. */
 export function indexListItemsByKey(list: readonly unknown[], topology: MergeTopology): Map<string, unknown> {

@@ -90,7 +90,7 @@ export class ManagedFieldsTracker {
       const { manager, operation, apiVersion, subresource, time, fieldsV1: serialized } = entry;
       if (manager === undefined || operation === undefined || apiVersion === undefined) continue;
       const writer = { manager, operation, apiVersion, ...(subresource === undefined ? {} : { subresource }) };
-      const fields = parseFieldsV1(serialized ?? {}, true);
+      const fields = parseFieldsV1(serialized ?? {});
       this.#owners.set(managerKey(writer), { writer, fields, time, entry: undefined });
     }
   }
@@ -174,7 +174,10 @@ export class ManagedFieldsTracker {
     if (!isNew && !hasChanged) return;
     fields.owned = false;
     if (isEmptyFieldSet(fields)) this.#owners.delete(key);
-    else this.#setOwner(key, { writer, fields, time: hasChanged ? time : previousOwner?.time, entry: undefined });
+    else {
+      const shared = shareAppliedFields(this.#topology, fields);
+      this.#setOwner(key, { writer, fields: shared, time: hasChanged ? time : previousOwner?.time, entry: undefined });
+    }
     this.#entries = undefined;
   }
 
@@ -241,6 +244,16 @@ export function toApplyConfiguration(
   if (hasStatus) delete config['status'];
   if (Object.keys(config['metadata'] as JsonObject).length === 0) delete config['metadata'];
   return config;
+}
+
+const lastAppliedFields = new WeakMap<MergeTopology, FieldSet>();
+
+/** Returns the set of the previous apply of the type if it is equal. A set needs more memory than its object. */
+function shareAppliedFields(topology: MergeTopology, fields: FieldSet): FieldSet {
+  const last = lastAppliedFields.get(topology);
+  if (last !== undefined && areFieldSetsEqual(last, fields)) return last;
+  lastAppliedFields.set(topology, fields);
+  return fields;
 }
 
 const BEFORE_FIRST_APPLY_MANAGER = { manager: 'before-first-apply', operation: 'Update' } as const;

@@ -2,7 +2,7 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { isJsonEqual, type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { matchesLabelSelector } from '../store/selector.ts';
-import { objectStoreKey, type StoreEvent } from '../store/store.ts';
+import { compareByKey, objectStoreKey, type StoreEvent } from '../store/store.ts';
 import { SimulatedController, newControllerRef, createObjectController } from './controller.ts';
 import { isPodFinished, isPodReady, isTerminating } from './pods.ts';
 
@@ -46,7 +46,9 @@ function reconcile(api: SandboxApi, service: KubeObject): void {
       (object) => object.kind === 'EndpointSlice' && object.metadata.labels?.[MANAGED_BY_LABEL] === CONTROLLER_NAME,
     )
     .filter((slice) => !isTerminating(slice));
-  const pods = api.store.list(Builtin.Pod, service.metadata.namespace).filter((pod) => isSelected(service, pod));
+  const pods = api.store
+    .selectPods(service.metadata.namespace, { matchLabels: recordAt(service, 'spec', 'selector') })
+    .sort(compareByKey);
   for (const content of desiredSlices(service, pods)) {
     const matchIndex = slices.findIndex(({ ports = null }) => isJsonEqual(ports, content.ports));
     const [slice] = slices.splice(Math.max(0, matchIndex), 1);

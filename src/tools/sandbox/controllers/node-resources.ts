@@ -34,7 +34,8 @@ function requestsOf(pod: KubeObject): ResourceAmounts {
   return sumSpecRequests(ofType(Builtin.Pod, pod)?.spec ?? {});
 }
 
-const sumSpecRequests = memoizeByIdentity((spec: PodPlacement) => ({ ...sumPodRequests(spec), pods: 1 }));
+/** A Pod that stands for several Pods requests their number as `pods`. */
+const sumSpecRequests = memoizeByIdentity((spec: PodPlacement) => ({ pods: 1, ...sumPodRequests(spec) }));
 
 function sum(a: ResourceAmounts, b: ResourceAmounts): ResourceAmounts {
   return Object.fromEntries(Object.keys({ ...a, ...b }).map((name) => [name, (a[name] ?? 0) + (b[name] ?? 0)]));

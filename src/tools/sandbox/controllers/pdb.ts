@@ -20,9 +20,7 @@ export function startPdbController(api: SandboxApi, delayMs: () => number): Simu
 }
 
 export function findPdbsForPod(api: SandboxApi, pod: KubeObject): KubeObject[] {
-  return api.store
-    .list(Builtin.PodDisruptionBudget, pod.metadata.namespace)
-    .filter((budget) => selectsPod(budget, pod));
+  return api.store.budgetCandidates(pod).filter((budget) => selectsPod(budget, pod));
 }
 
 /** Recomputes and writes the status of a PodDisruptionBudget, and returns the updated object. */

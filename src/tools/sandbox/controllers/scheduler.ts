@@ -7,6 +7,7 @@ import {
   hasSameSchedulingProperties,
   toleratesNodeTaints,
   matchesNodeSelection,
+  findPinnedNodeName,
 } from '../nodes/nodes.ts';
 import { SimulatedController, enqueueObject, objectRefFromKey } from './controller.ts';
 import { recordWarningEvent } from './events.ts';
@@ -49,12 +50,11 @@ function schedulePod(api: SandboxApi, key: string): boolean {
     if (!isPodFinished(pod)) api.setStatus(Builtin.Pod, pod.metadata, { ...recordAt(pod, 'status'), phase: 'Failed' });
     return true;
   }
-  const nodes = api.store.list(Builtin.Node);
   const requested = memoizeByIdentity((node: KubeObject) => sumRequestsOnNode(api, node));
   const pvcProblem = findPvcProblem(api, pod);
-  const excluded = nodesExcludedByPodAffinity(api, pod);
-  const rejections = nodes.map((node) => filterNode(pod, node, requested, excluded));
-  const feasible = nodes.filter((_, i) => rejections[i]?.length === 0);
+  const findViolation = checkPodAffinity(api, pod);
+  const listRejections = (node: KubeObject) => filterNode(pod, node, requested, findViolation);
+  const feasible = listCandidateNodes(api, pod).filter((node) => listRejections(node).length === 0);
   const node = pvcProblem === undefined ? leastLoadedNode(feasible, requested) : undefined;
   const now = toKubernetesTime(api.clock.now());
   if (node !== undefined) {
@@ -63,15 +63,22 @@ function schedulePod(api: SandboxApi, key: string): boolean {
     api.setStatus(Builtin.Pod, bound.metadata, { ...recordAt(bound, 'status'), conditions: [scheduled] });
     return true;
   }
+  const nodes = api.store.list(Builtin.Node);
   const message =
     nodes.length === 0
       ? 'no nodes available to schedule pods'
-      : `0/${nodes.length} nodes are available: ${pvcProblem ?? `${summarizeReasons(rejections.flat())}.`}`;
+      : `0/${nodes.length} nodes are available: ${pvcProblem ?? `${summarizeReasons(nodes.flatMap(listRejections))}.`}`;
   const condition = { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message, lastProbeTime: null };
   const conditions = upsertCondition(recordsAt(pod, 'status', 'conditions'), { ...condition, lastTransitionTime: now });
   api.setStatus(Builtin.Pod, pod.metadata, { ...recordAt(pod, 'status'), phase: getPodPhase(pod), conditions });
   recordWarningEvent(api, pod, 'FailedScheduling', message, 'default-scheduler');
   return false;
+}
+
+/** Returns the node to which the Pod is pinned, or else all nodes. */
+function listCandidateNodes(api: SandboxApi, pod: KubeObject): KubeObject[] {
+  const name = findPinnedNodeName(recordAt(pod, 'spec'));
+  return name === undefined ? api.store.list(Builtin.Node) : [api.find(Builtin.Node, { name }) ?? []].flat();
 }
 
 function findPvcProblem(api: SandboxApi, pod: KubeObject): string | undefined {
@@ -95,7 +102,7 @@ function filterNode(
   pod: KubeObject,
   node: KubeObject,
   requested: RequestedByNode,
-  excluded: ReadonlyMap<string, string>,
+  findViolation: (node: KubeObject) => string | undefined,
 ): readonly string[] {
   const spec = recordAt(pod, 'spec');
   const tolerations = recordsAt(spec, 'tolerations');
@@ -103,32 +110,30 @@ function filterNode(
   if (!toleratesNodeTaints(node, tolerations)) return ['node(s) had untolerated taint(s)'];
   if (!matchesNodeSelection(spec, node)) return ["node(s) didn't match Pod's node affinity/selector"];
   const shortages = findInsufficientResources(pod, node, requested(node));
-  const violation = excluded.get(node.metadata.name);
+  const violation = findViolation(node);
   return shortages.length === 0 && violation !== undefined ? [violation] : shortages;
 }
 
 /**
- * Maps the name of each node that violates the Pod's required affinity or anti-affinity to the reason. Affinity needs a
- * matching Pod in the node's topology domain, and anti-affinity needs none.
+ * Returns a function that gives the reason why a node violates the Pod's required affinity or anti-affinity. Affinity
+ * needs a matching Pod in the node's topology domain, and anti-affinity needs none.
  */
-function nodesExcludedByPodAffinity(api: SandboxApi, pod: KubeObject): ReadonlyMap<string, string> {
-  const excluded = (['podAntiAffinity', 'podAffinity'] as const).flatMap((kind) =>
-    recordsAt(pod, 'spec', 'affinity', kind, 'requiredDuringSchedulingIgnoredDuringExecution').flatMap((term) => {
-      const nodes = api.store.list(Builtin.Node);
-      const zoneOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[String(term['topologyKey'])];
-      const hosts = api.store
-        .selectPods(pod.metadata.namespace, term['labelSelector'])
-        .filter((other) => !isPodFinished(other))
-        .map((other) => recordAt(other, 'spec')['nodeName']);
-      const occupiedZones = nodes.filter(({ metadata }) => hosts.includes(metadata.name)).map(zoneOf);
-      const isOccupied = (node: KubeObject) => zoneOf(node) !== undefined && occupiedZones.includes(zoneOf(node));
+function checkPodAffinity(api: SandboxApi, pod: KubeObject): (node: KubeObject) => string | undefined {
+  const rules = (['podAntiAffinity', 'podAffinity'] as const).flatMap((kind) =>
+    recordsAt(pod, 'spec', 'affinity', kind, 'requiredDuringSchedulingIgnoredDuringExecution').map((term) => {
+      const zoneOf = (node: KubeObject | undefined) => node?.metadata.labels?.[String(term['topologyKey'])];
+      const occupiedZones = new Set(
+        api.store
+          .selectPods(pod.metadata.namespace, term['labelSelector'])
+          .filter((other) => !isPodFinished(other))
+          .map((other) => zoneOf(api.store.get(Builtin.Node, `/${recordAt(other, 'spec')['nodeName']}`))),
+      );
+      const isOccupied = (node: KubeObject) => zoneOf(node) !== undefined && occupiedZones.has(zoneOf(node));
       const reason = `node(s) didn't match pod ${kind === 'podAffinity' ? '' : 'anti-'}affinity rules`;
-      return nodes
-        .filter((node) => isOccupied(node) !== (kind === 'podAffinity'))
-        .map(({ metadata }) => [metadata.name, reason] as const);
+      return { reason, isViolated: (node: KubeObject) => isOccupied(node) !== (kind === 'podAffinity') };
     }),
   );
-  return new Map(excluded);
+  return (node) => rules.findLast(({ isViolated }) => isViolated(node))?.reason;
 }
 
 type RequestedByNode = (node: KubeObject) => ReturnType<typeof sumRequestsOnNode>;

@@ -1,20 +1,35 @@
 /**
- * Serves the self-subject reviews behind `kubectl auth can-i` and `kubectl auth whoami`. The sandbox allows every
- * request. Returns undefined for other requests.
+ * Serves the reviews behind `kubectl auth can-i`, `kubectl auth whoami` and the sign-in of the web UI. The sandbox allows
+ * every request. Returns undefined for other requests.
  */
-export function handleSelfSubjectReview(method: string, path: string): object | undefined {
+export function handleReview(method: string, path: string): object | undefined {
   const response = REVIEW_RESPONSES.find(({ apiVersion, plural }) => path === `/apis/${apiVersion}/${plural}`);
   if (method !== 'POST' || response === undefined) return undefined;
   const { plural: _, ...review } = response;
   return { ...review, metadata: {} };
 }
 
+const user = { username: 'sandbox', groups: ['system:masters', 'system:authenticated'] };
+const allowed = { allowed: true, reason: 'The sandbox allows all requests' };
+
 const REVIEW_RESPONSES = [
+  {
+    apiVersion: 'authorization.k8s.io/v1',
+    kind: 'SubjectAccessReview',
+    plural: 'subjectaccessreviews',
+    status: allowed,
+  },
+  {
+    apiVersion: 'authentication.k8s.io/v1',
+    kind: 'TokenReview',
+    plural: 'tokenreviews',
+    status: { authenticated: true, user },
+  },
   {
     apiVersion: 'authorization.k8s.io/v1',
     kind: 'SelfSubjectAccessReview',
     plural: 'selfsubjectaccessreviews',
-    status: { allowed: true, reason: 'The sandbox allows all requests' },
+    status: allowed,
   },
   {
     apiVersion: 'authorization.k8s.io/v1',
@@ -30,6 +45,6 @@ const REVIEW_RESPONSES = [
     apiVersion: 'authentication.k8s.io/v1',
     kind: 'SelfSubjectReview',
     plural: 'selfsubjectreviews',
-    status: { userInfo: { username: 'sandbox', groups: ['system:masters', 'system:authenticated'] } },
+    status: { userInfo: user },
   },
 ];

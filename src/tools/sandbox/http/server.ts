@@ -11,7 +11,7 @@ import { handleWithApiFaults } from './fault-injection.ts';
 import { loadBuiltInShapes } from './openapi/built-in-shapes.ts';
 import { readRequestBody, parseResourcePath } from './request.ts';
 import { type ResourceRequest, handleResourceRequest, type ResourceResponse } from './resource-handlers.ts';
-import { handleSelfSubjectReview } from './reviews.ts';
+import { handleReview } from './reviews.ts';
 import { errorToStatusResponse } from './status.ts';
 import { unsupportedKindError } from './unsupported-kinds.ts';
 
@@ -70,7 +70,7 @@ async function routeRequest(
   const { registry } = world.api;
   const isRead = isReadRequest(request);
   if (isRead && (await serveMetadata(world, path, accept, response))) return;
-  const review = handleSelfSubjectReview(method, path);
+  const review = handleReview(method, path);
   if (review !== undefined) return sendJson(response, 201, review);
   const faultApiResponse = handleFaultApiRequest(world.faults, method, path);
   if (faultApiResponse !== undefined) return sendJson(response, 200, faultApiResponse);

@@ -88,6 +88,13 @@ export function requiredNodeNames(podSpec: JsonObject): readonly unknown[] {
     .flatMap(({ values }) => (Array.isArray(values) ? (values as unknown[]) : []));
 }
 
+/** Returns the name of the only node that the Pod's required node affinity permits, as in the Pod of a DaemonSet. */
+export function findPinnedNodeName(podSpec: JsonObject): string | undefined {
+  const [name, ...others] = requiredNodeNames(podSpec);
+  const hasLabelTerm = requiredNodeTerms(podSpec).some((term) => recordsAt(term, 'matchExpressions').length > 0);
+  return typeof name === 'string' && others.length === 0 && !hasLabelTerm ? name : undefined;
+}
+
 /** Returns true if the tolerations cover all `NoSchedule` and `NoExecute` taints of the node. */
 export function toleratesNodeTaints(node: KubeObject, tolerations: readonly JsonObject[]): boolean {
   return recordsAt(node, 'spec', 'taints')

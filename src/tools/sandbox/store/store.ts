@@ -45,7 +45,7 @@ export class ObjectStore {
   readonly #restoreListeners = new Set<() => void>();
   readonly #byUid = new Map<string, KubeObject>();
   readonly #byOwner = new Map<string, Map<string, KubeObject>>();
-  /** Indexes each Pod under all of its `podIndexKeys`. */
+  /** Indexes each Pod and PodDisruptionBudget under all of its `podIndexKeys`. */
   readonly #podIndex = new Map<string, Map<string, KubeObject>>();
   readonly #byNamespace = new Map<string, Map<string, { resource: ResourceType; object: KubeObject }>>();
   readonly #historyLength: number;
@@ -121,6 +121,13 @@ export class ObjectStore {
         ? [...(this.#podIndex.get(`component=${component}`)?.values() ?? [])]
         : this.list(Builtin.Pod);
     return candidates.filter((pod) => pod.metadata.namespace === namespace && matchesLabelSelector(pod, selector));
+  }
+
+  /** Returns the PodDisruptionBudgets that can select a Pod, sorted by key. The caller must match their selectors. */
+  budgetCandidates({ metadata: { namespace, labels } }: KubeObject): KubeObject[] {
+    return [...new Set([labels?.[COMPONENT_LABEL], undefined])]
+      .flatMap((component) => [...(this.#podIndex.get(`budget=${namespace}/${component}`)?.values() ?? [])])
+      .sort(compareByKey);
   }
 
   /** Returns the objects that have no controller owner reference. The result covers one type in one namespace. */
@@ -272,9 +279,17 @@ export function objectStoreKey(object: KubeObject): string {
   return `${object.metadata.namespace ?? ''}/${object.metadata.name}`;
 }
 
+export function compareByKey(a: KubeObject, b: KubeObject): number {
+  return objectStoreKey(a) < objectStoreKey(b) ? -1 : 1;
+}
+
 const COMPONENT_LABEL = 'app.kubernetes.io/component';
 
 function podIndexKeys(object: KubeObject): string[] {
+  if (object.kind === 'PodDisruptionBudget')
+    return [
+      `budget=${object.metadata.namespace}/${recordAt(object, 'spec', 'selector', 'matchLabels')[COMPONENT_LABEL]}`,
+    ];
   if (object.kind !== 'Pod') return [];
   return [
     `node=${recordAt(object, 'spec')['nodeName'] ?? ''}`,
