@@ -33,7 +33,7 @@ export function buildOperatorBundle(folder: string): void {
 export function productionNodeArgs(folder: string): string[] {
   const entry = /^ENTRYPOINT (.*)$/m.exec(readFileSync(join(folder, 'Dockerfile'), 'utf8'))?.[1] ?? '';
   const flags = (JSON.parse(entry) as string[]).slice(1, -1);
-  return ['--max-old-space-size=192', ...flags, join(folder, 'dist', 'operator.js')];
+  return ['--max-old-space-size=384', ...flags, join(folder, 'dist', 'operator.js')];
 }
 
 /** Returns the environment variables of the operator image, such as the settings of the allocator. */

@@ -65,7 +65,7 @@ describe('the operator bundle', () => {
   it('has a code cache that V8 accepts with the flags of the image', () => {
     const entrypoint = JSON.parse(/^ENTRYPOINT (.*)$/m.exec(readFileSync('Dockerfile', 'utf8'))![1]!) as string[];
     const script = `new vm.Script(fs.readFileSync('bundle.js', 'utf8'), { cachedData: fs.readFileSync('bundle.cache') })`;
-    const args = ['--max-old-space-size=192', ...entrypoint.slice(1, -1), '-p', `${script}.cachedDataRejected`];
+    const args = ['--max-old-space-size=384', ...entrypoint.slice(1, -1), '-p', `${script}.cachedDataRejected`];
     expect(execFileSync(process.execPath, args, { cwd: outdir, encoding: 'utf8', env: {} })).toBe('false\n');
   });
 

@@ -13,11 +13,12 @@ import { maxObjectBytes, maxSecretKeys, maxSpecBytes } from '../src/runtime/cach
 import { maxChanges, maxDetailedChanges, maxRevisions, maxRuns } from '../src/runtime/history/retention.ts';
 import { buildCrdSchema, defaultMaxNameLength } from '../src/tools/codegen/crd.ts';
 import { maxCheckedReferences } from '../src/tools/codegen/secret-policy.ts';
+import { bytesPerObject } from '../src/tools/plan/compact-objects.ts';
 import { maxRequestBytes } from '../src/tools/plan/remote-request.ts';
 import { maxConcurrentPerUser, maxQueuedPerUser } from '../src/tools/web/access/concurrency-limiter.ts';
 import { defaultMaxBodyBytes } from '../src/tools/web/api/routes.ts';
 import { maxYamlLength } from '../src/tools/web/pages/tabs/preview.ts';
-import { maxPlanMs } from '../src/tools/web/preview.ts';
+import { copySize, maxPlanMs } from '../src/tools/web/preview.ts';
 import { streamLimits } from '../src/tools/web/stream.ts';
 
 type Schema = Wire<V1JSONSchemaProps>;
@@ -145,6 +146,12 @@ const toolLimits: readonly Row[] = [
     formatSize(maxRequestBytes),
     'The plugin reports an error. HTTP 413.',
     'Omit other manifests, or omit `--remote`.',
+  ],
+  [
+    `Objects in the copy for a preview or \`plan --remote\`. A compute node has 11, and each ${formatSize(bytesPerObject)} of content counts as another one.`,
+    `${copySize.objectsPerMiB} for each MiB of the operator's memory limit above ${copySize.baseMiB} MiB, from ${formatCount(copySize.minObjects)} to ${formatCount(copySize.maxObjects)}. The default limit fits about 1,500 compute nodes.`,
+    'The operator refuses the plan. HTTP 422.',
+    'Raise the Helm value `memory.limit`, or run `kubectl openstack plan`.',
   ],
   [
     'Time for a preview or `plan --remote`',

@@ -26,7 +26,7 @@ memory:
   # Default memory request of the operator container, in MiB.
   request: 128
   # Default memory limit of the operator container, in MiB.
-  limit: 384
+  limit: 768
 # Default CPU request of the operator container.
 cpuRequest: 50m
 # Name of the PriorityClass for the operator Pods.

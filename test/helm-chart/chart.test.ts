@@ -92,7 +92,7 @@ it('applies the Pod and container values to the Deployment', () => {
   const container = {
     env: [{ name: 'ALLOWED_IMAGES' }, { name: 'NODE_OPTIONS' }, ...values.extraEnv],
     imagePullPolicy: 'Always',
-    resources: { requests: { cpu: '1', memory: '128Mi' }, limits: { cpu: '2', memory: '384Mi' } },
+    resources: { requests: { cpu: '1', memory: '128Mi' }, limits: { cpu: '2', memory: '768Mi' } },
     securityContext: values.containerSecurityContext,
     volumeMounts: values.volumeMounts,
   };

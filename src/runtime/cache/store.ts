@@ -1,6 +1,6 @@
 import type { KubeObject, ObjectRef } from '../../kube/object.ts';
+import { shareStructure } from '../../kube/structural-sharing.ts';
 import { StoreIndex } from './store-index.ts';
-import { shareStructure } from './structural-sharing.ts';
 
 /**
  * The cached objects of one type and selector. One reflector writes to the store.

@@ -1,5 +1,5 @@
 /** Reads the part of a cluster that a plan needs. It sends only `get` and `list` requests. */
-import type { KubeClient, ListOptions } from '../../kube/client.ts';
+import type { KubeClient, KubeList, ListOptions } from '../../kube/client.ts';
 import { ignoreApiError, isApiError } from '../../kube/errors.ts';
 import {
   apiVersionOf,
@@ -13,6 +13,7 @@ import { Label } from '../../machines/engine/annotations.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { getOperatorOf, type OperatorConfig } from '../../machines/engine/operator-definition.ts';
 import { describeIncompatibleState, hasIncompatibleState } from '../../machines/engine/state-version.ts';
+import { CompactObjects, type CopyLimit } from './compact-objects.ts';
 import { PlanError } from './schema.ts';
 
 /** The observed state of one namespace, as plain JSON. It contains Secret values, so it must stay in memory. */
@@ -51,9 +52,11 @@ export function listManagedTypes(kinds: readonly KindDefinition[]): ResourceType
 /** The types that a copy contains for the whole cluster. */
 export const clusterTypes: readonly ResourceType[] = [Builtin.Node, Builtin.StorageClass];
 
-/** Returns the types that a copy contains for its namespace. */
+const pageSize = 500;
+
+/** Returns the types that a copy contains for its namespace, in the order that `CompactObjects` needs. */
 export function listNamespacedTypes(kinds: readonly KindDefinition[]): ResourceType[] {
-  return [...listManagedTypes(kinds), Builtin.ReplicaSet, Builtin.Pod];
+  return [...listManagedTypes(kinds), Builtin.Pod, Builtin.ReplicaSet];
 }
 
 /** Returns true for a required type that neither the operator nor the simulated cluster defines. It needs a stub CRD. */
@@ -69,7 +72,7 @@ export function isThirdPartyType(kinds: readonly KindDefinition[], { group, kind
 /**
  * Copies a namespace, the operator's digest key, the Nodes, the StorageClasses and the node affinity of the volumes.
  *
- * @param maxBytes The size limit of the copy as JSON.
+ * @param limit The size limit of the copy. By default there is none.
  * @throws PlanError if the copy is too large, has custom resources but no digest key, or has a custom resource of an
  * incompatible operator version.
  * @throws ApiError if the client may not list a type in the namespace.
@@ -78,34 +81,34 @@ export async function readClusterCopy(
   client: Pick<KubeClient, 'get' | 'list'>,
   kinds: readonly KindDefinition[],
   options: CopyOptions,
-  maxBytes = Infinity,
+  limit?: CopyLimit,
 ): Promise<ClusterCopy> {
   const { namespace, operatorNamespace } = options;
   const operator = getOperatorOf(kinds);
-  const [objects, missingKinds, unknownKinds]: [KubeObject[], string[], string[]] = [[], [], []];
-  let bytes = 0;
+  const [missingKinds, unknownKinds]: [string[], string[]] = [[], []];
+  const compacted = new CompactObjects(namespace, limit);
   const copy = async (type: ResourceType, query: ListOptions): Promise<void> => {
-    const transformItem = (item: KubeObject): KubeObject | undefined => {
-      const object = trim({ ...item, apiVersion: apiVersionOf(type), kind: type.kind }, namespace);
-      bytes += JSON.stringify(object).length;
-      return bytes > maxBytes ? undefined : object;
-    };
+    const transformItem = (item: KubeObject) =>
+      void compacted.add({ ...item, apiVersion: apiVersionOf(type), kind: type.kind });
     try {
-      objects.push(...(await client.list(type, { ...query, transformItem })).items);
+      let page: KubeList['metadata'] | undefined;
+      do {
+        const next = page?.continue === undefined ? {} : { continue: page.continue };
+        page = (await client.list(type, { ...query, ...next, limit: pageSize, transformItem })).metadata;
+        // Most ReplicaSets can be old revisions, which the copy omits.
+        compacted.assertRoomFor(type === Builtin.ReplicaSet ? 0 : (page.remainingItemCount ?? 0));
+      } while (page.continue);
     } catch (error) {
       if (isApiError(error, 'NotFound')) missingKinds.push(type.kind);
       else if (isApiError(error, 'Forbidden') && query.namespace !== namespace) unknownKinds.push(type.kind);
       else throw error;
     }
-    if (bytes > maxBytes)
-      throw new PlanError(
-        `The cluster is too large to copy, because it exceeds ${maxBytes} bytes. Run the plan with the kubectl plugin, without --remote.`,
-      );
   };
   await copy(Builtin.Namespace, { fieldSelector: `metadata.name=${namespace}` });
   for (const type of clusterTypes) await copy(type, {});
   for (const type of listNamespacedTypes(kinds)) await copy(type, { namespace });
   await copy(Builtin.Pod, { fieldSelector: `metadata.namespace!=${namespace},status.phase=Running` });
+  const objects = compacted.list();
 
   // The simulation would start from the stale status of such a resource.
   const incompatible = objects.find(
@@ -147,23 +150,4 @@ export async function readDigestKey(
       `A plan needs Secret/${name} in the namespace ${namespace}, because the operator recognizes its objects with that key: ${error.message}. Without access to it, use --remote, or compare two manifests with --from.`,
     );
   }
-}
-
-/** Drops large fields that cannot affect a plan. The Pod of another application keeps only what the scheduler reads. */
-function trim(object: KubeObject, namespace: string): KubeObject {
-  const { managedFields: _, ...metadata } = object.metadata;
-  const node = ofType(Builtin.Node, object);
-  if (node !== undefined) return { ...node, metadata, status: { ...node.status, images: [] } };
-  if (object['type'] === 'helm.sh/release.v1') return { ...object, metadata, data: {} };
-  const pod = ofType(Builtin.Pod, object);
-  if (pod === undefined) return object.kind === 'ReplicaSet' ? { ...object, metadata } : object;
-  if (metadata.namespace === namespace) return { ...pod, metadata };
-  const { name, uid = '' } = metadata;
-  const containers = pod.spec?.containers.map(({ name, resources }) => ({ name, resources }));
-  return {
-    ...pod,
-    metadata: { name, uid, namespace: metadata.namespace ?? '' },
-    spec: { nodeName: pod.spec?.nodeName, containers, restartPolicy: 'Always', tolerations: [{ operator: 'Exists' }] },
-    status: { phase: 'Running' },
-  };
 }

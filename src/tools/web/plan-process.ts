@@ -2,10 +2,11 @@ import { execFile, type ChildProcess } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import { promisify } from 'node:util';
+import { serialize } from 'node:v8';
 import { sleep } from '../../kube/clock.ts';
 import { PlanError, type Plan } from '../plan/schema.ts';
 import { systemClock } from '../../runtime/system.ts';
-import { maxPlanMs, useThePlugin, type Planner } from './preview.ts';
+import { maxPlanMs, memoryAdvice, useThePlugin, type Planner } from './preview.ts';
 
 const mebibyte = 2 ** 20;
 /** The memory outside the heap of the child process, and a reserve for the growth of the operator. */
@@ -13,7 +14,6 @@ const overheadMiB = 100;
 const heapMiB = { min: 96, max: 1024 };
 /** The child process is killed if the container has less free memory. The reserve covers the growth between checks. */
 const watchdog = { reserveMiB: 32, intervalMs: 50 };
-const memoryAdvice = `Raise the memory limit of the operator. ${useThePlugin}`;
 
 /**
  * Returns a planner that runs each plan in a child process with a lower CPU priority. That process shares the memory
@@ -25,7 +25,8 @@ const memoryAdvice = `Raise the memory limit of the operator. ${useThePlugin}`;
  */
 export function createProcessPlanner(entry: string | readonly string[], getFreeBytes = getFreeMemory): Planner {
   return async (_, request, signal) => {
-    const input = JSON.stringify(request);
+    // Unlike JSON, this format keeps the parts that objects share.
+    const input = serialize(request);
     const heap = Math.min(heapMiB.max, Math.floor(getFreeBytes() / mebibyte) - overheadMiB);
     if (heap < heapMiB.min) throw new PlanError(`The operator has too little free memory for a plan. ${memoryAdvice}`);
     const args = [`--max-old-space-size=${heap}`, '--max-semi-space-size=4', entry].flat();

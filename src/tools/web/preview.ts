@@ -6,6 +6,7 @@ import { isApiError } from '../../kube/errors.ts';
 import { Builtin, refOf, type KubeObject } from '../../kube/object.ts';
 import { parseSpec, type KindDefinition } from '../../machines/engine/kind.ts';
 import { listManagedTypes, readClusterCopy, type ClusterCopy } from '../plan/cluster-copy.ts';
+import type { CopyLimit } from '../plan/compact-objects.ts';
 import type { PlanRequest } from '../plan/plan.ts';
 import { PlanError, type Finding, type Plan } from '../plan/schema.ts';
 import type { OperatorView } from '../../runtime/server/operator-view.ts';
@@ -26,11 +27,22 @@ interface PreviewContext {
   readonly dryRunFor: (request: Request) => DryRunPatch;
 }
 
-export const maxPlanMs = 300_000;
+export const maxPlanMs = 600_000;
 export const useThePlugin = 'You can also run the plan on your own computer with the kubectl plugin, without --remote.';
-const maxCopyBytes = 12_000_000;
-/** The heap that one byte of a copy can need, as parsed objects and as the input of the planner. It includes a reserve. */
-const heapPerCopiedByte = 8;
+export const memoryAdvice = `Raise the memory limit of the operator. ${useThePlugin}`;
+
+/** The memory that the operator and its plan process need together, as `bench/plan-scale.ts` measures it. */
+export const copySize = { baseMiB: 224, objectsPerMiB: 32, minObjects: 2000, maxObjects: 50_000 };
+
+/** Returns the size limit of a copy for the memory limit of the container, and for the heap that holds the copy. */
+export function getCopyLimit(containerBytes: number, heapBytes: number): CopyLimit {
+  const { baseMiB, objectsPerMiB, minObjects, maxObjects } = copySize;
+  const limitMiB = Math.floor(Math.min(containerBytes || Infinity, 4 * heapBytes) / 2 ** 20);
+  const objects = Math.max(minObjects, (limitMiB - baseMiB) * objectsPerMiB);
+  return objects < maxObjects
+    ? { maxObjects: objects, advice: `Each MiB of memory allows ${objectsPerMiB} more. ${memoryAdvice}` }
+    : { maxObjects, advice: useThePlugin };
+}
 
 /** The web UIs that are computing a plan. Each computes one at a time, which bounds its memory. */
 const busyContexts = new WeakSet<PreviewContext>();
@@ -87,8 +99,8 @@ export async function planOnCopy(
   try {
     const { view } = context;
     const { client, ...operator } = view.environment;
-    const maxBytes = Math.min(maxCopyBytes, Math.floor(getHeapStatistics().total_available_size / heapPerCopiedByte));
-    const copy = await readClusterCopy(client, view.kinds, { ...operator, namespace, time: view.now() }, maxBytes);
+    const limit = getCopyLimit(process.constrainedMemory(), getHeapStatistics().heap_size_limit);
+    const copy = await readClusterCopy(client, view.kinds, { ...operator, namespace, time: view.now() }, limit);
     return await context.planner(view.kinds, await buildRequest(copy), signal);
   } finally {
     busyContexts.delete(context);

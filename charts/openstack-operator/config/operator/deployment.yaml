@@ -67,7 +67,7 @@ spec:
             # Limits the JavaScript heap to half of the memory limit. Code, buffers and the young generation use the
             # rest.
             - name: NODE_OPTIONS
-              value: --max-old-space-size=192
+              value: --max-old-space-size=384
           ports:
             - name: http
               containerPort: 8080
@@ -98,7 +98,7 @@ spec:
               cpu: 50m
               memory: 128Mi
             limits:
-              memory: 384Mi
+              memory: 768Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

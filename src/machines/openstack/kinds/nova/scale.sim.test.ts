@@ -1,4 +1,5 @@
 // @module-tag data-safety
+import { serialize } from 'node:v8';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { nodeOf, startComputeCluster, type ComputeCluster } from '../../../../../test/support/compute-cluster.ts';
 import { isReady, namespace } from '../../../../../test/support/test-cluster.ts';
@@ -32,11 +33,15 @@ const waitForGuards = (count: number) =>
 
 const planRestart = () => planChange({ nova: { podLabels: { a: 'b' } } });
 
-async function planChange(spec: object) {
+function copyCloud() {
   const settings = { ...defaultOperatorConfig, allowPrivileged: true };
   const options = { namespace, operatorNamespace: 'operator', settings, time: cloud.clock.now() };
+  return readClusterCopy(cloud.admin, kinds, options);
+}
+
+async function planChange(spec: object) {
   return createPlan(kinds, {
-    copy: await readClusterCopy(cloud.admin, kinds, options),
+    copy: await copyCloud(),
     changes: [{ verb: 'patch', object: { ...cloud.controlPlane()!, spec } }],
   });
 }
@@ -78,6 +83,13 @@ describe('Nova with too many compute hosts to list in its checkpoint', () => {
   });
 
   it('counts the Pods and the time of all nodes in a plan that simulates only the first ones', async () => {
+    // The limit of the web UI assumes this size, and the documentation states this number.
+    const ofNodes = (await copyCloud()).objects.filter((object) =>
+      object.kind === 'Pod' ? hosts.includes(nodeOf(object)) : object.metadata.name.includes('hypervisor-'),
+    );
+    expect(ofNodes).toHaveLength(11 * hosts.length);
+    expect(serialize(ofNodes).length / hosts.length).toBeLessThan(32_000);
+
     const plan = await planRestart();
     expect(plan).toMatchObject({ result: 'Change', jobs: [] });
     expect(plan.assumptions.join()).toContain('node rollout');

@@ -1,4 +1,4 @@
-import { isObject } from '../../kube/difference.ts';
+import { isObject } from './difference.ts';
 
 type Fields = Record<string, unknown>;
 
