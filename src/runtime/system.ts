@@ -43,6 +43,11 @@ export function tuneForShortRun(): void {
   setFlagsFromString('--invocation-count-for-maglev=5000 --invocation-count-for-turbofan=100000');
 }
 
+/** Turns off both optimizing compilers, for a command that runs most of its code only a few times. */
+export function disableOptimizers(): void {
+  setFlagsFromString('--no-maglev --no-turbofan');
+}
+
 /** Turns off the highest tier of V8's compilers, which costs a tenth of the CPU time of a command such as `status`. */
 export function disableTurbofan(): void {
   setFlagsFromString('--no-turbofan');

@@ -1,5 +1,6 @@
 import type { EffectContext } from '../../effects/context.ts';
 import { executeAction } from '../../effects/execute.ts';
+import { renderObjectFiles } from '../../effects/render.ts';
 import { isApiError, TerminalError } from '../../kube/errors.ts';
 import { memoizeByIdentity } from '../../kube/memoize.ts';
 import { Builtin, getBase64Data, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
@@ -172,10 +173,11 @@ class DirectDeployment {
     if (action.verb === 'delete') return previous && removeObject(api, type, previous);
     const kind = this.#simulation.kinds.find((each) => each.type === type);
     if (kind !== undefined && 'object' in action) return this.#storeComponent(kind, action.object, previous);
-    await executeAction(
-      'keys' in action ? { ...action, keys: this.#certificates.replace(action.keys) } : action,
-      this.#effects,
-    );
+    if (action.verb === 'create' && api.registry.find(type).definition === undefined)
+      api.insert(type, await renderObjectFiles(action, this.#effects));
+    else if ('keys' in action)
+      await executeAction({ ...action, keys: this.#certificates.replace(action.keys) }, this.#effects);
+    else await executeAction(action, this.#effects);
     const object = api.find(type, ref);
     if (object === undefined || object === previous) return;
     await this.#simulation.assumptions.respond({ type: 'MODIFIED', resource: type, object });

@@ -162,6 +162,14 @@ export class SandboxApi {
     return this.store.put(served.type, object);
   }
 
+  /** Creates a well-formed built-in object. It skips the type check and the field managers, which cost the most time. */
+  insert(type: ResourceType, input: KubeObject): KubeObject {
+    const metadata = this.#newObjectMetadata(this.registry.find(type), input, true);
+    const admitted = admitCreate(this.store, type, copyRequestObject({ ...input, metadata }), () => ++this.#serial);
+    validateBuiltInObject(type, admitted);
+    return this.store.put(type, admitted);
+  }
+
   get(type: ResourceType, ref: ObjectRef): KubeObject {
     const object = this.find(type, ref);
     if (object === undefined) throw notFoundError(qualifiedResourceName(type), ref.name);
