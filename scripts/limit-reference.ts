@@ -14,6 +14,7 @@ import { maxChanges, maxDetailedChanges, maxRevisions, maxRuns } from '../src/ru
 import { buildCrdSchema, defaultMaxNameLength } from '../src/tools/codegen/crd.ts';
 import { maxCheckedReferences } from '../src/tools/codegen/secret-policy.ts';
 import { bytesPerObject } from '../src/tools/plan/compact-objects.ts';
+import { maxAliasGrowth, maxDepth, maxDocumentTokens, maxFileBytes } from '../src/tools/manifests/limits.ts';
 import { maxRequestBytes } from '../src/tools/plan/remote-request.ts';
 import { maxConcurrentPerUser, maxQueuedPerUser } from '../src/tools/web/access/concurrency-limiter.ts';
 import { defaultMaxBodyBytes } from '../src/tools/web/api/routes.ts';
@@ -141,6 +142,25 @@ const recordLimits: readonly Row[] = [
 ];
 
 const toolLimits: readonly Row[] = [
+  ['One [manifest file](manifest-files.md)', formatSize(maxFileBytes), 'The error names the file.', 'Split the file.'],
+  [
+    'One YAML document',
+    `${formatCount(maxDocumentTokens)} tokens, about 8 per line`,
+    'The error names the line.',
+    'Split the List into documents, or use JSON.',
+  ],
+  [
+    'Data that YAML aliases add to a file',
+    `${maxAliasGrowth} times its size, and ${formatSize(maxFileBytes)}`,
+    'The error names the line.',
+    'Write the values in full.',
+  ],
+  [
+    'Nesting of a manifest or a request body',
+    `${maxDepth} levels`,
+    'The error names the line. HTTP 400.',
+    'Correct the input.',
+  ],
   [
     'Objects for `plan --remote`',
     formatSize(maxRequestBytes),

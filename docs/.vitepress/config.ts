@@ -193,6 +193,7 @@ export default defineConfig({
           page('Custom resources (CRD API)', '/reference/crds'),
           page('kubectl plugin (CLI)', '/reference/cli'),
           page('Operator flags', '/reference/operator-flags'),
+          page('Manifest files', '/reference/manifest-files'),
           page('Helm values', '/reference/helm-values'),
           page('Metrics', '/reference/metrics'),
           page('Labels and annotations', '/reference/annotations'),

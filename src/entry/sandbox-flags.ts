@@ -21,7 +21,7 @@ export const sandboxFlagGroups: FlagGroups = {
   Sandbox: [
     new Option(
       '--file <path>',
-      'Apply this YAML file or directory instead of samples/. For a directory, apply the files that its kustomization.yaml lists, or all YAML files if it has none. Can be repeated.',
+      'Apply this file or directory instead of samples/. For a directory, apply the files that its kustomization.yaml lists, or all YAML and JSON files if it has none. Can be repeated.',
     ).argParser(collectRepeated),
     new Option('--once', 'Exit the sandbox when all custom resources are Ready.'),
     new Option('--speed <factor>', 'Run the simulated nodes faster by this factor.')

@@ -1,6 +1,5 @@
 /** The command line of an operator that is built with the library. */
 import { Option, type Command } from 'commander';
-import { stringify } from 'yaml';
 import type { CommandDefinition } from '../tools/cli/command.ts';
 import { graphCommand } from '../tools/cli/commands/graph.ts';
 import { historyCommand } from '../tools/cli/commands/history.ts';
@@ -20,6 +19,7 @@ import { integerParser, ipFamilyOption, parseImageList } from '../runtime/flag-p
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import { runOperator, type RunOperatorOptions, type WebUiOptions } from '../runtime/main.ts';
+import { formatYaml } from '../tools/manifests/format.ts';
 
 /** The web UI computes each plan in a child process, which runs the same script with this command. */
 const planServerCommand = 'serve-plan';
@@ -83,7 +83,7 @@ function addOperatorCommands(
     .option('--image <image>', 'Image whose entry point is this program. Without it, the Deployment is omitted.')
     .action((_, command: Command) => {
       const objects = buildManifests(kinds, command.optsWithGlobals());
-      print(objects.map((object) => stringify(object, { aliasDuplicateObjects: false, version: '1.1' })).join('---\n'));
+      print(objects.map((object) => formatYaml(object)).join('---\n'));
     });
   root
     .command('run')

@@ -30,7 +30,7 @@ it.each(commands)('%s --help prints the usage and an example of that command', a
 it.each(examples)('the example "%s" has valid arguments', async (example) => {
   overrideCliDependencies({ connect: () => Promise.reject(new Error('no cluster')) });
   await runCliCommand(...example.split(' '));
-  expect(capturedStderr).toMatch(/^(Error: no cluster\n|Error: Cannot read (old|cloud)\.yaml .*\n.*\n)?$/);
+  expect(capturedStderr).toMatch(/^(Error: no cluster\n|Error: Cannot read (old|cloud)\.yaml .*\n)?$/);
 });
 
 it.each([

@@ -1,27 +1,31 @@
 /** The part of Kustomize that the sandbox supports. */
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import { parse } from 'yaml';
+import { isObject } from '../../kube/difference.ts';
+import { parseValue } from './documents.ts';
+import { ManifestError } from './errors.ts';
 import { readText } from './files.ts';
-import { ManifestError } from './parse.ts';
 
 /** Replaces each directory that has a kustomization.yaml with the paths in its `resources`. */
-export function expandKustomizations(paths: readonly string[]): string[] {
+export function expandKustomizations(paths: readonly string[], parents: readonly string[] = []): string[] {
   return paths.flatMap((path) => {
     const file = join(path, 'kustomization.yaml');
     if (!existsSync(file)) return path;
-    const { apiVersion: _, kind: __, resources = [], ...others } = parse(readText(file)) as Kustomization;
-    const [unsupported] = Object.keys(others);
-    if (unsupported !== undefined)
-      throw new ManifestError(
-        `${file}: the sandbox does not support the Kustomize field '${unsupported}'. Use only 'resources'`,
-      );
-    return expandKustomizations(resources.map((resource) => join(path, resource)));
+    const directory = realpathSync(path);
+    if (parents.includes(directory)) throw new ManifestError(`${file}: the resources include their own directory`);
+    const resources = readResources(file).map((resource) => join(path, resource));
+    return expandKustomizations(resources, [...parents, directory]);
   });
 }
 
-interface Kustomization {
-  readonly apiVersion?: string;
-  readonly kind?: string;
-  readonly resources?: readonly string[];
+function readResources(file: string): string[] {
+  const kustomization = parseValue(readText(file), file);
+  const { apiVersion: _, kind: __, resources, ...others } = isObject(kustomization) ? kustomization : {};
+  const [unsupported] = Object.keys(others);
+  if (unsupported !== undefined)
+    throw new ManifestError(
+      `${file}: the sandbox does not support the Kustomize field '${unsupported}'. Use only 'resources'`,
+    );
+  if (Array.isArray(resources) && resources.every((resource) => typeof resource === 'string')) return resources;
+  throw new ManifestError(`${file}: resources must be a list of paths`);
 }

@@ -1,57 +1,56 @@
 /** Reads the objects in the text of a manifest, as kubectl does. */
-import { LineCounter, parseAllDocuments, visit } from 'yaml';
 import { isObject } from '../../kube/difference.ts';
 import type { KubeObject } from '../../kube/object.ts';
+import { parseDocuments, type ParseOptions } from './documents.ts';
+import { ManifestError } from './errors.ts';
 
-/** Input that cannot be read. */
-export class ManifestError extends Error {}
+const maxReportedErrors = 10;
 
 /**
- * Parses YAML or JSON documents, and expands Lists. Like kubectl, it uses YAML 1.1 without timestamps, and the last of
- * two equal keys. It omits a hook with a generated name.
+ * Parses YAML or JSON documents, and expands Lists. It omits a hook with a generated name.
  *
- * @throws ManifestError with the position of each error. It does not quote the file, which can contain Secrets.
+ * @throws ManifestError with the file and the line of the first error in each document.
  */
-export function parseManifests(text: string, file: string): KubeObject[] {
-  const lineCounter = new LineCounter();
-  const documents = parseAllDocuments(text, {
-    version: '1.1',
-    customTags: (tags) => tags.filter((tag) => typeof tag === 'string' || !tag.tag.endsWith('timestamp')),
-    lineCounter,
-    uniqueKeys: false,
-    prettyErrors: false,
-  });
-  const at = (offset: number): string => `${file}:${lineCounter.linePos(offset).line}`;
-  const problems: string[] = [];
-  const objects = documents.flatMap((document) => {
-    const earlier = problems.length;
-    problems.push(
-      ...document.errors.map(
-        ({ pos, code }) =>
-          `${at(pos[0])}: invalid YAML (${code}). Check the indentation, and quote values with special characters`,
-      ),
-    );
-    visit(document, {
-      Alias(_, alias) {
-        if (alias.resolve(document) === undefined)
-          problems.push(`${at(alias.range?.[0] ?? 0)}: unknown YAML alias. Quote a value that starts with *`);
-      },
-    });
-    const value: unknown = problems.length > earlier ? null : document.toJS();
-    const items = expandLists(value).filter((item) => isManifest(item) || !isHook(item));
-    if (!items.every(isManifest))
-      problems.push(`${at(document.range[0])}: each object must have apiVersion, kind and metadata.name`);
-    return items.filter(isManifest);
-  });
-  if (problems.length > 0) throw new ManifestError(problems.join('\n'));
-  return objects;
+export function parseManifests(text: string, file: string, options?: ParseOptions): KubeObject[] {
+  const objects: KubeObject[][] = [];
+  const errors: ManifestError[] = [];
+  for (const document of parseDocuments(text, file, options)) {
+    try {
+      if (document instanceof Error) throw document;
+      objects.push(listObjects(document.value, `${file}:${document.line}`));
+    } catch (error) {
+      if (!(error instanceof ManifestError)) throw error;
+      if (errors.push(error) === maxReportedErrors) break;
+    }
+  }
+  const [first, second] = errors;
+  if (first) throw second ? new ManifestError(errors.map(({ message }) => message).join('\n')) : first;
+  return objects.flat();
 }
 
-function expandLists(value: unknown): unknown[] {
-  const isList =
-    isObject(value) && (value['kind'] === 'List' || (String(value['kind']).endsWith('List') && 'items' in value));
-  if (isList) return expandLists(value['items']);
-  return Array.isArray(value) ? value.flatMap(expandLists) : value === null || value === undefined ? [] : [value];
+/** kubectl reads each document that has the field `items` as a List. */
+function listObjects(document: unknown, location: string): KubeObject[] {
+  if (!isObject(document) || !('items' in document)) return checkObject(document, location);
+  const { apiVersion, kind } = document;
+  const items = document['items'] ?? [];
+  if (typeof kind !== 'string' || !kind.endsWith('List') || !Array.isArray(items))
+    throw new ManifestError(`${location}: an object with the field items must be a List, and items must be a list`);
+  // The items in a response of the API server have no type.
+  const type = { apiVersion, kind: kind.slice(0, -'List'.length) };
+  return items.flatMap((item: unknown, index) => {
+    const isUntyped = isObject(item) && !item['kind'] && !item['apiVersion'];
+    return checkObject(isUntyped ? { ...item, ...type } : item, `${location}: items[${index}]`);
+  });
+}
+
+function checkObject(value: unknown, location: string): KubeObject[] {
+  if (isObject(value) && Array.isArray(value['items']))
+    throw new ManifestError(`${location}: kubectl does not accept a List in a List`);
+  if (isManifest(value)) return [value];
+  if (isHook(value)) return [];
+  if (isObject(value) && value['kind'] === 'Kustomization')
+    throw new ManifestError(`${location}: a Kustomization is not a manifest. Use the output of kubectl kustomize`);
+  throw new ManifestError(`${location}: each object must have apiVersion, kind and metadata.name`);
 }
 
 /** Returns true for a hook of Helm or Argo CD. */
@@ -62,5 +61,6 @@ export function isHook(value: unknown): boolean {
 
 function isManifest(value: unknown): value is KubeObject {
   if (!isObject(value) || !isObject(value['metadata'])) return false;
-  return [value['apiVersion'], value['kind'], value['metadata']['name']].every((field) => typeof field === 'string');
+  const fields = [value['apiVersion'], value['kind'], value['metadata']['name']];
+  return fields.every((field) => typeof field === 'string' && field !== '');
 }

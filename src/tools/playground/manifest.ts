@@ -1,11 +1,13 @@
 /** Converts between a live custom resource and the YAML text in the editor. */
 import { isDeepStrictEqual } from 'node:util';
-import { isMap, isNode, isScalar, isSeq, parseDocument, stringify } from 'yaml';
+import { isMap, isNode, isScalar, isSeq, parseDocument, type Document } from 'yaml';
 import { isObject } from '../../kube/difference.ts';
 import { isApiError } from '../../kube/errors.ts';
 import { Builtin, qualifiedResourceName, refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { Annotation } from '../../machines/openstack/operator.ts';
-import { ManifestError, parseManifests } from '../manifests/parse.ts';
+import { ManifestError, ManifestSyntaxError } from '../manifests/errors.ts';
+import { formatYaml } from '../manifests/format.ts';
+import { parseManifests } from '../manifests/parse.ts';
 import { buildPatchBetween, withoutServerFields } from '../plan/manifests.ts';
 import type { SandboxApi } from '../sandbox/api/api.ts';
 import { mergePatch, recordAt, recordsAt } from '../sandbox/json.ts';
@@ -40,15 +42,12 @@ export function formatManifest({ api, type, live }: EditedResource, specPatch: o
   const { apiVersion, kind, metadata, spec = {} } = getEditableFields(live);
   const { name, namespace, ...maps } = metadata;
   const filled = Object.entries(maps).filter(([, map]) => isObject(map) && Object.keys(map).length > 0);
-  return stringify(
-    {
-      apiVersion,
-      kind,
-      metadata: { name, namespace, ...Object.fromEntries(filled) },
-      spec: withoutDefaults(mergePatch(spec, specPatch), schema),
-    },
-    { version: '1.1', lineWidth: 0, aliasDuplicateObjects: false },
-  );
+  return formatYaml({
+    apiVersion,
+    kind,
+    metadata: { name, namespace, ...Object.fromEntries(filled) },
+    spec: withoutDefaults(mergePatch(spec, specPatch), schema),
+  });
 }
 
 function getEditableFields(live: KubeObject): KubeObject {
@@ -73,19 +72,25 @@ function withoutDefaults(value: unknown, schema: Readonly<Record<string, unknown
  * if `dryRun` is set, or if the manifest has a problem.
  */
 export function writeManifest({ api, type, live }: EditedResource, text: string, dryRun: boolean): WriteResult {
-  const document = parseDocument(text, { version: '1.1', prettyErrors: false, logLevel: 'error' });
-  if (document.errors.length > 0)
-    return { problems: document.errors.map(({ pos: [from, to], message }) => ({ from, to, message })) };
   const problems: ManifestProblem[] = [];
-  const report = (field: string, message: string): void =>
-    void problems.push({ ...locateField(document.contents, field), message });
+  // This document supplies only the positions of fields.
+  let document: Document | undefined;
+  const report = (field: string, message: string): void => {
+    document ??= parseDocument(text, {
+      schema: 'failsafe',
+      uniqueKeys: false,
+      prettyErrors: false,
+      logLevel: 'silent',
+    });
+    problems.push({ ...locateField(document.contents, field), message });
+  };
   const warn = (warning: string): void => {
     const field = /^unknown field "(.*)"$/.exec(warning)?.[1];
     if (field !== undefined) report(field, `${field}: unknown field`);
   };
   try {
-    const [manifest] = parseManifests(text, 'manifest');
-    if (manifest === undefined) throw new ManifestError('The manifest must not be empty');
+    const [manifest, second] = parseManifests(text, 'manifest', { uniqueKeys: true });
+    if (manifest === undefined || second) throw new ManifestError('The manifest must have exactly one object');
     checkIdentity(live, manifest, report);
     if (problems.length > 0) return { problems };
     const patch = buildPatchBetween(getEditableFields(live), {
@@ -96,9 +101,11 @@ export function writeManifest({ api, type, live }: EditedResource, text: string,
     if (problems.length === 0)
       return { problems, result: dryRun ? checked : api.mergePatch(type, refOf(live), patch, { manager }) };
   } catch (error) {
-    // The YAML library throws a ReferenceError for aliases that expand too far.
-    if (!(isApiError(error) || error instanceof ManifestError || error instanceof ReferenceError)) throw error;
-    const causes = isApiError(error) ? error.causes.filter(({ field }) => field !== '<nil>') : [];
+    if (error instanceof ManifestSyntaxError)
+      return { problems: [{ ...locateLine(text, error.line), message: error.detail }] };
+    if (error instanceof ManifestError) return { problems: [{ from: 0, to: 0, message: error.message }] };
+    if (!isApiError(error)) throw error;
+    const causes = error.causes.filter(({ field }) => field !== '<nil>');
     for (const { field, message } of causes) report(field, `${field}: ${message}`);
     if (causes.length === 0) report('', error.message);
   }
@@ -116,6 +123,12 @@ function checkIdentity(live: KubeObject, manifest: KubeObject, report: (field: s
     if (actual !== expected) report(field, `${field} must be ${expected}`);
   for (const key of Object.keys(others))
     report(`metadata.${key}`, `metadata.${key}: metadata must have only name, namespace, labels and annotations`);
+}
+
+function locateLine(text: string, line: number): { from: number; to: number } {
+  const lines = text.split('\n', line);
+  const to = lines.join('\n').length;
+  return { from: to - (lines.at(-1) ?? '').trimStart().length, to };
 }
 
 /**

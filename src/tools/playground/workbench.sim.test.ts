@@ -81,7 +81,9 @@ describe('manifest', () => {
         ['gatway'],
       ],
       [`${manifest()}  ceph: {}\n`, ['ceph']],
-      [`${manifest()}  nova: {}\n`, ['n']],
+      [`${manifest()}  nova: {}\n`, ['nova: {}']],
+      [`${manifest()}  region: *a\n`, ['region: *a']],
+      [`${manifest()}---\n${manifest()}`, ['']],
       [manifest().replace('name: cloud', 'name: other'), ['name: other']],
       [manifest().replace('name: cloud', 'name: cloud\n  label: a'), ['label: a']],
       ['', ['']],
@@ -102,6 +104,17 @@ describe('manifest', () => {
     expect(controlPlane()).toHaveProperty('spec.heat');
     await post('apply', original);
     expect(controlPlane()).not.toHaveProperty('spec.heat');
+  });
+
+  it('is read as kubectl reads it', async () => {
+    const text = `${manifest()}  placement:\n    replicas: 3\n    <<: { replicas: 1, podLabels: { rack: e1 } }\n`;
+    const original = manifest();
+    expect((await send('apply', text)).body).toEqual({ problems: [] });
+    expect(controlPlane()).toHaveProperty(
+      'spec.placement',
+      expect.objectContaining({ replicas: 1, podLabels: { rack: 'e1' } }),
+    );
+    await post('apply', original);
   });
 });
 

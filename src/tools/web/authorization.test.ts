@@ -179,7 +179,10 @@ describe('the YAML tab', () => {
 describe('YAML input of a preview', () => {
   it.each([
     ['a self-referencing alias', 'extraConfig: &a [*a]'],
-    ['many aliases', `nodeSelector: &a { a: b }\ntolerations: [${'*a, '.repeat(20)}]`],
+    [
+      'aliases that expand too far',
+      `a: &a [${'x,'.repeat(50)}]\nb: &b [${'*a,'.repeat(50)}]\nc: [${'*b,'.repeat(50)}]`,
+    ],
     ['an undefined alias', 'nodeSelector: *a'],
   ])('is rejected with an error about aliases if it contains %s', async (_, text) => {
     const path = `${keystone}/whatif?spec=${encodeURIComponent(text)}`;

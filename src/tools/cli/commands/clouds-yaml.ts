@@ -1,6 +1,5 @@
 import { hash } from 'node:crypto';
 import { Argument, Option } from 'commander';
-import { stringify } from 'yaml';
 import type { KubeClient } from '../../../kube/client.ts';
 import { isApiError } from '../../../kube/errors.ts';
 import { Builtin, type ObjectRef } from '../../../kube/object.ts';
@@ -14,6 +13,7 @@ import { getStatusMessage } from '../../diagnosis/summary.ts';
 import { selectResourceOfKind } from '../resource-entries.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { loadResources } from '../resources.ts';
+import { formatYaml } from '../../manifests/format.ts';
 import { adminUserIdentity } from './verify/admin-pod.ts';
 
 type Keystone = StoredResource<
@@ -121,8 +121,8 @@ const requiredConditions = ['Available', 'Bootstrapped'];
 export function renderCloudsYaml(cloud: string, cloudConfig: object): string {
   // Quote all strings, because Python clients parse YAML 1.1, where unquoted `no` and `1:30` are not strings. Escape
   // non-ASCII characters, because those clients decode the file with the locale's encoding.
-  const style = { version: '1.1', defaultStringType: 'QUOTE_DOUBLE', defaultKeyType: 'PLAIN', lineWidth: 0 } as const;
-  return stringify({ clouds: { [cloud]: cloudConfig } }, style).replaceAll(
+  const style = { defaultStringType: 'QUOTE_DOUBLE', defaultKeyType: 'PLAIN' } as const;
+  return formatYaml({ clouds: { [cloud]: cloudConfig } }, style).replaceAll(
     /[^\n -~]/gu,
     (character) => `\\U${character.codePointAt(0)?.toString(16).padStart(8, '0')}`,
   );

@@ -22,8 +22,8 @@ import { UsageError } from '../../../runtime/usage-error.ts';
 import { allNamespacesOption, ExitCode, outputOption, parseDurationMs, toJson } from '../command.ts';
 import type { CommandDefinition } from '../command.ts';
 import { loadResources, optionalResourceArgument, selectResources } from '../resources.ts';
-import { toYaml } from '../yaml.ts';
 import { formatDuration, formatMessageTable, formatTable } from '../format.ts';
+import { formatYaml } from '../../manifests/format.ts';
 
 export const historyCommand: CommandDefinition<{
   output: 'text' | 'wide' | 'json';
@@ -67,7 +67,7 @@ export const historyCommand: CommandDefinition<{
       );
     if (revision !== undefined && cr !== undefined) {
       const manifest = buildManifest(cr, revision);
-      cli.print(output === 'json' ? toJson(manifest) : toYaml(manifest));
+      cli.print(output === 'json' ? toJson(manifest) : formatYaml(manifest));
       return ExitCode.success;
     }
     const items = buildActivityTimeline(selected, others)

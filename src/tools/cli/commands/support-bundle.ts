@@ -1,4 +1,3 @@
-import { stringify } from 'yaml';
 import { ignoreApiError } from '../../../kube/errors.ts';
 import { listLogSources } from '../../../kube/pod-log.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
@@ -14,6 +13,7 @@ import { listPaginated } from '../pagination.ts';
 import { defaultOperatorNamespace, operatorPodSelector } from '../openstack-installation.ts';
 import { getOperatorNamespace } from '../operator-health.ts';
 import { MANAGED_BY } from '../../../machines/openstack/operator.ts';
+import { formatYaml } from '../../manifests/format.ts';
 
 export const supportBundleCommand: CommandDefinition = {
   name: 'support-bundle',
@@ -69,10 +69,7 @@ async function printBundle({ cli, client, namespace = '', kubectlFlags, capture 
   const labelSelector = `${Label.managedBy}=${MANAGED_BY}`;
   for await (const pod of listPaginated(client, Builtin.Pod, { namespace, labelSelector, limit: 100 })) {
     const { managedFields: _, ...metadata } = pod.metadata;
-    printSection(
-      `kubectl get pod -n ${namespace} ${metadata.name} -o yaml`,
-      stringify({ ...pod, metadata }, { lineWidth: 0 }),
-    );
+    printSection(`kubectl get pod -n ${namespace} ${metadata.name} -o yaml`, formatYaml({ ...pod, metadata }));
     await printLogs(pod, 200);
   }
   const operator = getOperatorOf(cli.kinds);

@@ -30,6 +30,7 @@ import {
 } from '../../diagram/overlay.ts';
 import { listRuns } from '../../../machines/engine/status/run.ts';
 import { sendTextResponse } from '../send.ts';
+import { isDeeperThan, maxDepth } from '../../manifests/limits.ts';
 import { Plan } from '../../plan/schema.ts';
 import { maxRequestBytes, RemotePlanRequest } from '../../plan/remote-request.ts';
 import { previewChange, PreviewRequest } from '../preview.ts';
@@ -406,17 +407,9 @@ async function readJsonBody(request: Request, response: Response, limit = defaul
   await new Promise<void>((resolve, reject) =>
     readJson(request, response, (error?: unknown) => (error === undefined ? resolve() : reject(error as Error))),
   );
-  if (isDeeperThan(maxBodyDepth, request.body))
-    throw new HttpProblemError(400, 'Bad request', `Invalid request body: more than ${maxBodyDepth} levels of nesting`);
+  if (isDeeperThan(maxDepth, request.body))
+    throw new HttpProblemError(400, 'Bad request', `Invalid request body: more than ${maxDepth} levels of nesting`);
   return request.body ?? {};
-}
-
-/** Far more than a manifest needs, and far less than the depth at which a recursive function exhausts the stack. */
-const maxBodyDepth = 100;
-
-function isDeeperThan(levels: number, value: unknown): boolean {
-  if (typeof value !== 'object' || value === null) return false;
-  return levels === 0 || Object.values(value).some((child) => isDeeperThan(levels - 1, child));
 }
 
 function validateInput(schema: z.ZodObject, value: unknown, inputName: string): unknown {

@@ -121,7 +121,6 @@ export const createPlanCommand = ({ operatorFlagsOption, verify }: PlanExtension
     const stray = connectionOptions.find((option) => option.attributeName() in flags);
     if (stray && !flags.remote) throw new UsageError(`${stray.long} requires --remote. Add --remote, or omit it.`);
     const manifests = withDefaultNamespace(readManifests(flags.filename), context);
-    if (manifests.length === 0) throw new UsageError(`${flags.filename.join(', ')} contains no objects.`);
     const namespace = selectNamespace(manifests, context);
     if (flags.remote) {
       const request = { objects: manifests, delete: flags.delete, serverSide: serverSide && { fieldManager, force } };

@@ -1,5 +1,6 @@
-import { parse as parseYaml, YAMLParseError } from 'yaml';
 import { apiVersionOf, type KubeObject, type ResourceType } from '../../../../kube/object.ts';
+import { parseValue } from '../../../manifests/documents.ts';
+import { ManifestSyntaxError } from '../../../manifests/errors.ts';
 import { isRecord, type JsonObject } from '../../json.ts';
 import { badRequestError, invalidFieldsError, StatusError, DecodeError } from '../../status-errors.ts';
 import type { ServedResourceType } from '../../store/registry.ts';
@@ -37,8 +38,9 @@ export function parseObjectBody(
 export function parseApplyBody({ text }: RequestBody, requestedType: ResourceType, isStrict: boolean): KubeObject {
   let value: unknown;
   try {
-    value = parseYaml(text, { maxAliasCount: 100, uniqueKeys: isStrict, logLevel: 'error' }) as unknown;
+    value = parseValue(text, 'body', { uniqueKeys: isStrict });
   } catch (error) {
+    if (!(error instanceof ManifestSyntaxError)) throw error;
     throw badRequestError(formatYamlError(error, text));
   }
   if (value !== null && !isRecord(value)) {
@@ -118,7 +120,7 @@ function checkCustomType(value: JsonObject, requestedType: ResourceType, text: s
 
 function parseByMediaType(contentType: string | undefined, text: string): JsonObject {
   if (mediaTypeOf(contentType) !== 'application/yaml') return parseJsonObjectWithGoErrors(text, GO_TYPE_META_STRUCT);
-  const value = parseYaml(text, { maxAliasCount: 100 }) as unknown;
+  const value = parseValue(text, 'body');
   if (value === null) return {};
   if (!isRecord(value)) throw new SyntaxError('the body is not an object');
   return value;
@@ -134,18 +136,16 @@ function excerpt(text: string): string {
 }
 
 /** Formats a YAML parse error. Uses the API server's wording where that wording is known. */
-function formatYamlError(error: unknown, text: string): string {
+function formatYamlError({ code, line, detail }: ManifestSyntaxError, text: string): string {
   const prefix = 'error converting YAML to JSON: yaml:';
-  if (!(error instanceof YAMLParseError)) return `error decoding YAML: ${messageOf(error)}`;
-  const line = error.linePos?.[0].line ?? 1;
-  if (error.code === 'DUPLICATE_KEY') {
+  if (code === 'DUPLICATE_KEY') {
     const key = text.split('\n')[line - 1]?.split(':')[0]?.trim() ?? '';
     return `error strict decoding YAML: ${prefix} unmarshal errors:\n  line ${line}: key "${key}" already set in map`;
   }
-  if (error.code === 'BLOCK_AS_IMPLICIT_KEY') {
+  if (code === 'BLOCK_AS_IMPLICIT_KEY') {
     return `error decoding YAML: ${prefix} mapping values are not allowed in this context`;
   }
-  return `error decoding YAML: ${prefix} line ${line}: did not find expected node content`;
+  return `error decoding YAML: ${prefix} line ${line}: ${code === 'MISSING_CHAR' ? 'did not find expected node content' : detail}`;
 }
 
 function messageOf(error: unknown): string {

@@ -1,10 +1,12 @@
-import { parse as parseYaml, stringify } from 'yaml';
 import type { WithPodTemplate } from '../../../../kube/object.ts';
 import { getResourceDiagram, layoutStateMachine } from '../../../diagram/layout.ts';
 import { buildPathOverlay } from '../../../diagram/overlay.ts';
 import { renderSvg } from '../../../diagram/svg.ts';
 import { selectVisibleNodes } from '../../../diagram/visible-nodes.ts';
 import type { OperatorDefinition } from '../../../../machines/engine/operator-definition.ts';
+import { parseValue } from '../../../manifests/documents.ts';
+import { ManifestSyntaxError } from '../../../manifests/errors.ts';
+import { formatYaml } from '../../../manifests/format.ts';
 import { html, unescapedHtml, type Html } from '../../../markup/html.ts';
 import { PlanError, type Plan } from '../../../plan/schema.ts';
 import { listPlanSections, summarizePlan, type PlanSection } from '../../../plan/sections.ts';
@@ -35,7 +37,7 @@ ${text ?? example}</textarea>
   ]);
   const currentSpec = renderCard(
     'Current spec',
-    html`<pre class="yaml" tabindex="0">${highlightYaml(stringify(cr['spec'] ?? {}, { lineWidth: 0 }))}</pre>
+    html`<pre class="yaml" tabindex="0">${highlightYaml(formatYaml(cr['spec'] ?? {}))}</pre>
       ${images.length > 0 && html`<p class="note">Images in use: ${images.map((image, index) => html`${index === 0 ? '' : ', '}<code>${image}</code>`)}.</p>`}`,
   );
   const input = html`${renderCard('Preview a change', form)}
@@ -54,37 +56,22 @@ ${text ?? example}</textarea>
     </details>`;
 }
 
+/** The form sends its text in the URL, whose length servers and proxies limit. */
+export const maxYamlLength = 2048;
+
 /** Previews a spec change given as YAML. Returns an error message if the input is invalid. */
 async function previewFromYaml(tab: ResourceTabContext, text: string): Promise<Plan | string> {
+  if (text.length > maxYamlLength)
+    return `The input must be at most ${maxYamlLength} characters. Enter only the fields to change, or send larger input as JSON to POST /api/v1/…/whatif.`;
   try {
-    const spec = parseSpecYaml(text);
+    const spec = parseValue(text, 'spec');
     if (typeof spec !== 'object' || spec === null || Array.isArray(spec))
       return 'The input must be a YAML map of spec fields, such as `replicas: 3`.';
     return await previewChange(tab, tab.kind, tab.cr, { spec: spec as Record<string, unknown> });
   } catch (error) {
+    if (error instanceof ManifestSyntaxError) return `Line ${error.line}: ${error.detail}.`;
     if (error instanceof PlanError) return error.message;
     throw error;
-  }
-}
-
-/**
- * The maximum length of YAML input from a user. The limit is low because parsing time grows quadratically with the
- * length.
- */
-export const maxYamlLength = 2048;
-
-/** Parses user input as YAML. Aliases are rejected because they can be circular or expand exponentially. */
-function parseSpecYaml(text: string): unknown {
-  if (text.length > maxYamlLength)
-    throw new PlanError(
-      `The input must be at most ${maxYamlLength} characters. Enter only the fields to change, or send larger input as JSON to POST /api/v1/…/whatif.`,
-    );
-  try {
-    return parseYaml(text, { maxAliasCount: 0, logLevel: 'error' });
-  } catch (error) {
-    if (error instanceof ReferenceError)
-      throw new PlanError('YAML aliases (*name) are not supported. Specify each value in full.');
-    throw new PlanError(error instanceof Error ? error.message : String(error));
   }
 }
 

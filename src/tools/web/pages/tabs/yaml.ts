@@ -1,7 +1,7 @@
-import { stringify } from 'yaml';
 import { omitUndefined } from '../../../../kube/object.ts';
 import { html, type Html } from '../../../markup/html.ts';
 import { renderCard, renderCopyButton, withQuery } from '../components.ts';
+import { formatYaml } from '../../../manifests/format.ts';
 import type { ResourceTabContext } from './tab.ts';
 
 /**
@@ -12,10 +12,7 @@ export function renderYamlTab({ cr, query, href }: ResourceTabContext): Html {
   const withMachine = query['machine'] === 'true';
   const { managedFields: _, ...metadata } = cr.metadata;
   const status = withMachine ? cr.status : cr.status && omitUndefined({ ...cr.status, machine: undefined });
-  const text = stringify(
-    { apiVersion: cr.apiVersion, kind: cr.kind, metadata, spec: cr['spec'], status },
-    { lineWidth: 0 },
-  );
+  const text = formatYaml({ apiVersion: cr.apiVersion, kind: cr.kind, metadata, spec: cr['spec'], status });
   const actions = html`<div class="toolbar">
     <a class="button small" href="${withQuery(href, { machine: withMachine ? undefined : 'true' })}"
       >${withMachine ? 'Hide' : 'Show'} status.machine</a
