@@ -15,7 +15,7 @@ import { buildCrdSchema, defaultMaxNameLength } from '../src/tools/codegen/crd.t
 import { maxCheckedReferences } from '../src/tools/codegen/secret-policy.ts';
 import { bytesPerObject } from '../src/tools/plan/compact-objects.ts';
 import { maxAliasGrowth, maxDepth, maxDocumentTokens, maxFileBytes } from '../src/tools/manifests/limits.ts';
-import { maxRequestBytes } from '../src/tools/plan/remote-request.ts';
+import { maxRequestBytes, maxRequestObjects } from '../src/tools/plan/remote-request.ts';
 import { maxConcurrentPerUser, maxQueuedPerUser } from '../src/tools/web/access/concurrency-limiter.ts';
 import { defaultMaxBodyBytes } from '../src/tools/web/api/routes.ts';
 import { maxYamlLength } from '../src/tools/web/pages/tabs/preview.ts';
@@ -163,8 +163,8 @@ const toolLimits: readonly Row[] = [
   ],
   [
     'Objects for `plan --remote`',
-    formatSize(maxRequestBytes),
-    'The plugin reports an error. HTTP 413.',
+    `${formatSize(maxRequestBytes)} and ${maxRequestObjects} objects`,
+    'The plugin reports an error.',
     'Omit other manifests, or omit `--remote`.',
   ],
   [

@@ -5,6 +5,7 @@ import type { OperatorDefinition } from '../../machines/engine/operator-definiti
 import { isSecret } from './selection.ts';
 
 export const maxRequestBytes = 512 * 1024;
+export const maxRequestObjects = 500;
 
 const Manifest = z.looseObject({
   apiVersion: z.string(),
@@ -13,7 +14,7 @@ const Manifest = z.looseObject({
 });
 
 export const RemotePlanRequest = z.strictObject({
-  objects: z.array(Manifest).max(500).describe('The manifests. Only the name of a Secret is used.'),
+  objects: z.array(Manifest).max(maxRequestObjects).describe('The manifests. Only the name of a Secret is used.'),
   delete: z.boolean().optional().describe('Plans the deletion of the objects'),
   serverSide: z
     .strictObject({ fieldManager: z.string().min(1).max(128), force: z.boolean() })
