@@ -57,6 +57,15 @@ it('stops the operator on Ctrl+C during the deployment', async () => {
   expect(readLeader()).toBe('');
 });
 
+it('explains a stalled resource without waiting for the timeout', async () => {
+  const patch = 'patch oscp/cloud -n trial --type=merge -p';
+  kubectl(`${patch} {"spec":{"memcached":{"image":"example.org/memcached:1"}}}`);
+  const run = deploy();
+  await run.waitFor(/has stalled[^]*--allowed-images[^]*remove the cause/);
+  await run.pressCtrlC();
+  kubectl(`${patch} {"spec":{"memcached":null}}`);
+});
+
 it('continues to a Ready cloud, restarts the operator and serves the web UI', async () => {
   kubectl('create -n openstack -f samples/memcached.yaml');
   const run = deploy();

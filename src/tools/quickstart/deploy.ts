@@ -29,6 +29,8 @@ import {
 } from './installation.ts';
 import { findFreePort, operatorLog, runOperatorProcess, runPlugin } from './processes.ts';
 import { exportPluginPath, quote } from './shell.ts';
+import { listCustomResources } from '../cli/resource-entries.ts';
+import { listRootCauses } from '../diagnosis/problems.ts';
 
 export interface DeployFlags extends CommonFlags {
   readonly namespace?: string;
@@ -211,7 +213,12 @@ async function superviseOperator({ client, operatorArgs, signal }: Session): Pro
 async function verifyCloud(session: Session): Promise<boolean> {
   printStep('Waiting for the cloud. The first run downloads the images, which can take a long time.');
   console.log(`To watch in the web UI, run in another terminal:\n${formatCommands(session, [uiCommand(session)])}`);
-  if (!(await runCommand(session, 'status', '--watch'))) {
+  const waiting = new AbortController();
+  const [isReady] = await Promise.all([
+    runCommand(session, 'status', '--watch').finally(() => waiting.abort()),
+    explainStalls(session, waiting.signal),
+  ]);
+  if (!isReady) {
     await runCommand(session, 'why');
     printStep('The cloud is not Ready');
     return false;
@@ -220,6 +227,23 @@ async function verifyCloud(session: Session): Promise<boolean> {
   const isVerified = await runCommand(session, 'verify');
   printStep(isVerified ? 'The cloud is Ready and verified' : 'The verification failed');
   return isVerified;
+}
+
+/** Runs `why` whenever a resource stalls for a new reason. The cloud can still recover, so the wait continues. */
+async function explainStalls(session: Session, signal: AbortSignal): Promise<void> {
+  const explained = new Set<string>();
+  for (await sleep(clock, 5000, signal); !signal.aborted; await sleep(clock, 5000, signal)) {
+    // `status --watch` reports the errors of the API server.
+    const entries = await listCustomResources(session.client, kinds, session.namespace).catch(() => []);
+    const stalls = listRootCauses(entries.map(({ summary }) => summary))
+      .filter(({ problem }) => problem.severity === 'Stalled')
+      .map(({ resource, problem }) => `${resource.kind}/${resource.name} ${problem.reason}`);
+    if (stalls.every((stall) => explained.has(stall))) continue;
+    for (const stall of stalls) explained.add(stall);
+    printStep('The deployment has stalled');
+    await runCommand(session, 'why');
+    console.log('The deployment continues when you remove the cause. To stop, press Ctrl+C.');
+  }
 }
 
 function printUsage(session: Session): void {
