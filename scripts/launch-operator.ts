@@ -1,6 +1,7 @@
 /**
  * The entry point of the built operator. It runs the bundle with the V8 code cache that the build created (ADR 25). If
- * the cache is from another version of Node.js, V8 ignores it and compiles the bundle.
+ * the cache is from another version of Node.js or another CPU architecture, V8 ignores it and compiles the
+ * bundle.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';

@@ -56,6 +56,7 @@ jobs:
     needs: publish
     runs-on: ubuntu-24.04
     permissions:
+      actions: read
       contents: write
       id-token: write
       attestations: write
