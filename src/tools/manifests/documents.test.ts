@@ -76,6 +76,7 @@ it.each([
   ['a: 1\rb: *hunter2', 'BAD_ALIAS', 2],
   ['a: &hunter2 [*hunter2]', 'BAD_ALIAS', 1],
   ['a: &hunter2:b c', 'BAD_ALIAS', 1],
+  ['a: 1\nb:\u00a0hunter2\nc: 1', 'NO_BREAK_SPACE', 2],
   ['a: !hunter2', 'TAG_RESOLVE_FAILED', 1],
   ['a: "\\hunter2"', 'BAD_DQ_ESCAPE', 1],
   ['a: [hunter2?]', 'FLOW_VALUE', 1],

@@ -16,6 +16,7 @@ const causes = {
   BAD_INDENT: 'invalid YAML. Check the indentation. Close each [ and {, and indent their lines more than their key',
   MISSING_CHAR:
     'invalid YAML. A quote, bracket, comma, colon or space is missing. Indent the lines of a quoted value more than its key',
+  NO_BREAK_SPACE: 'invalid YAML. The line has a no-break space (U+00A0). Replace it with a space',
   TAB_AS_INDENT: 'invalid YAML. Indent with spaces instead of tabs',
   BLOCK_AS_IMPLICIT_KEY: 'invalid YAML. Check the indentation, and quote a value that contains a colon and a space',
   BAD_DQ_ESCAPE: 'invalid YAML. In double quotes, write a backslash as \\\\',

@@ -38,7 +38,11 @@ export function parseYamlDocument(source: Source, context: YamlContext): unknown
   });
   const [document, next] = composer.compose(readTokens(source));
   const error = document?.errors[0] ?? document?.warnings[0];
-  if (error) throw errorAt(source, error.pos[0], error.code);
+  if (error) {
+    // Text that is copied from a web page often has no-break spaces, which look like spaces.
+    const hasNoBreakSpace = /^[^\n]*\u00a0/.test(source.text.slice(source.text.lastIndexOf('\n', error.pos[0]) + 1));
+    throw errorAt(source, error.pos[0], hasNoBreakSpace ? 'NO_BREAK_SPACE' : error.code);
+  }
   if (next) throw errorAt(source, next.range[0], 'MULTIPLE_DOCS');
   return new ValueBuilder(source, context).build(document?.contents ?? null, 0);
 }
