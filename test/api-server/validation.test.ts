@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { ApiError } from '../../src/kube/errors.ts';
-import { Builtin, type KubeObject } from '../../src/kube/object.ts';
+import { Builtin, refOf, type KubeObject } from '../../src/kube/object.ts';
 import { kinds, openStackControlPlane } from '../../src/machines/index.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
@@ -110,6 +110,31 @@ it.each(rejectedUpdateCases)(
     expect(outcome).toEqual(
       await captureRejection(() => validateInSandbox(mergePatch(old, { spec: patch }) as KubeObject, old)),
     );
+  },
+);
+
+const correctableCases = rejectedUpdateCases.flatMap(({ kind, field, expectedError, ...row }) => {
+  const rule =
+    typeof expectedError === 'string' ? undefined : findCelRule(getCelRulesForField(kind, field), expectedError.rule);
+  const path = /'([\w.]+)' in oldSelf\.status\.correctableFields/.exec(rule?.expression ?? '')?.[1];
+  return path === undefined ? [] : { ...row, kind, path };
+});
+
+it.each([...new Map(correctableCases.map((row) => [`${row.kind} ${row.path}`, row])).values()])(
+  '$kind › accepts $description only if the status lists $path',
+  async ({ patch, path, ...row }) => {
+    const { old, update } = await prepareUpdate(row, patch);
+    const list = (correctableFields: string[]) =>
+      client.mergePatch(
+        getKindDefinition(row).type,
+        refOf(old),
+        { status: { correctableFields } },
+        { subresource: 'status' },
+      );
+    await list(['other']);
+    await expect(update()).rejects.toMatchObject({ reason: 'Invalid' });
+    await list([path]);
+    expect((await update()).metadata.generation).toBe(2);
   },
 );
 

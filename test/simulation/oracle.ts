@@ -58,12 +58,14 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
     // Omits three fields of the checkpoint (the operator's persisted record of completed Jobs) from the comparison.
     // Their values depend on timing, because the operator saves them only along with other changes.
     const { completed: _5, digests: _6, owner: _7, ...rest } = JSON.parse(checkpoint) as Record<string, unknown>;
+    omitFirstStart(rest);
     annotations[Annotation.record] = JSON.stringify(rest);
   }
   // Omits the history and its IDs from the comparison. Injected faults and recoveries add entries to it.
   delete annotations?.[Annotation.change];
   const machine = getPath(copy, 'status', 'machine') as Record<string, unknown> | undefined;
   if (machine !== undefined) delete machine['recorder'];
+  omitFirstStart(machine?.['checkpoint']);
   // The certificates in a spec are replaced below, which needs their unescaped text.
   const revision = machine?.['revision'] as { spec: unknown } | undefined;
   if (revision !== undefined) revision.spec = JSON.parse(String(revision.spec));
@@ -212,4 +214,10 @@ function fieldsOf(value: unknown): Record<string, unknown> | undefined {
   if (Array.isArray(value) && value.every((item) => getPath(item, 'lastTransitionTime') !== undefined))
     return Object.fromEntries(value.map((condition) => [String(getPath(condition, 'type')), condition]));
   return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined;
+}
+
+/** The record of the first start is history too. It has the spec of that moment, and is missing after a lost status. */
+function omitFirstStart(checkpoint: unknown): void {
+  const entries = (getPath(checkpoint, 'entries') ?? {}) as Record<string, string>;
+  for (const key of Object.keys(entries)) if (key.endsWith('-first-start')) delete entries[key];
 }

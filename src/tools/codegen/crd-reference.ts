@@ -67,6 +67,7 @@ function findCommonFields(schemas: readonly Schema[], part: Part): Field[] {
 
 function section(kind: KindDefinition, schema: Schema, described: Described): string[] {
   const { kind: name, description, plural, rules = [], objectRules = [] } = kind.declaration;
+  const protectedFields = kind.plan.protectedFields?.filter(({ within }) => within === undefined) ?? [];
   const table = (part: Part): string[] =>
     fieldTable(childrenOf([part, schema.properties?.[part] ?? {}]), part, `${name} ${part}`, described);
   return [
@@ -81,7 +82,7 @@ function section(kind: KindDefinition, schema: Schema, described: Described): st
     '',
     'The API server also enforces the following rules:',
     '',
-    ...[...rules, ...objectRules].map(({ message }) => `- ${message}.`),
+    ...[...rules, ...objectRules, ...protectedFields].map(({ message }) => `- ${message}.`),
     '',
     `### ${name} status`,
     '',

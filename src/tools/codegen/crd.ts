@@ -5,6 +5,7 @@ import type { KubeObject, Wire } from '../../kube/object.ts';
 import type { PrinterColumn, KindDefinition, CelValidationRule } from '../../machines/engine/kind.ts';
 import { capabilitiesField } from '../../machines/engine/status/capability.ts';
 import { buildStatusSchema } from './status-schema.ts';
+import { correctableFieldsField, toObjectRule } from '../../machines/engine/protected-field.ts';
 
 type Schema = Record<string, unknown>;
 
@@ -72,10 +73,12 @@ export function buildLazyCrd(kind: KindDefinition, getSchema: () => object): Kub
 function buildRootSchema(kind: KindDefinition): Schema {
   const { operator, declaration, type } = kind;
   const { kind: name } = declaration;
+  const { protectedFields = [] } = kind.plan;
   const spec = toStructuralSchema(toSchema(declaration.spec), `${name}.spec`);
   const status = z.object({
     ...declaration.status?.shape,
     ...(kind.plan.capabilities && { capabilities: capabilitiesField }),
+    ...(protectedFields.length > 0 && { correctableFields: correctableFieldsField }),
   });
   const kindStatusFields = propertiesOf(toStructuralSchema(toSchema(status), `${name}.status`));
   const rules = declaration.rules ?? [];
@@ -106,6 +109,7 @@ function buildRootSchema(kind: KindDefinition): Schema {
     'x-kubernetes-validations': [
       { ...metadataNameRule(declaration.maxNameLength), fieldPath: '.metadata.name' },
       ...(declaration.objectRules ?? []).map((rule) => ({ ...rule, fieldPath: '.spec' })),
+      ...protectedFields.map(toObjectRule),
     ],
   };
 }

@@ -18,6 +18,7 @@ import { compareFiles, isRendered, listSecretValues } from './differences.ts';
 import { describeObject } from './manifests.ts';
 import type { Finding, Plan } from './schema.ts';
 import { FORCE_ROTATION_SUFFIX } from '../../machines/engine/password-rotation.ts';
+import { listCorrectableFields } from '../../machines/engine/protected-field.ts';
 
 type Effects = Omit<
   Plan,
@@ -134,8 +135,7 @@ export class Recorder {
       // The input of a check repeats the manifest.
       if (isCheck(object)) continue;
       if (before && after && isRendered(this.#operator, after)) this.#addFiles(effects, before, after, secretValues);
-      else
-        this.#addObject(effects, object, before === undefined ? 'create' : after === undefined ? 'delete' : 'update');
+      else this.#addChange(effects, object, final);
     }
     return effects;
   }
@@ -204,6 +204,25 @@ export class Recorder {
       return /^(?:template\.\w+\.(?:\w*ontainers\[[^\]]*]\.)?)?(\w+)/.exec(path)?.[1];
     });
     return causes.length === 0 ? 'The Pods are outdated or missing' : `Changed: ${[...new Set(causes)].join(', ')}`;
+  }
+
+  #addChange(effects: Effects, object: KubeObject, final: ReadonlyMap<string, KubeObject>): void {
+    const { names } = this.#ownerOf(object)!;
+    const [before, after] = [this.#initial.get(names.object), final.get(names.object)];
+    if (this.#isCorrectedVolume(before, final)) {
+      effects.otherObjects.push({ ...names, action: 'delete' });
+      if (after !== undefined) effects.otherObjects.push({ ...names, action: 'create' });
+    } else
+      this.#addObject(effects, object, before === undefined ? 'create' : after === undefined ? 'delete' : 'update');
+  }
+
+  /** Returns true for a PVC that the operator deletes or replaces, because its component has never started. */
+  #isCorrectedVolume(before: KubeObject | undefined, final: ReadonlyMap<string, KubeObject>): boolean {
+    if (before?.kind !== 'PersistentVolumeClaim') return false;
+    const { resource, object } = this.#ownerOf(before)!.names;
+    const owner = this.#initial.get(resource);
+    const isCorrectable = owner !== undefined && listCorrectableFields(owner).length > 0;
+    return isCorrectable && final.has(resource) && final.get(object)?.metadata.uid !== before.metadata.uid;
   }
 
   #addObject(effects: Effects, object: KubeObject, action: Plan['otherObjects'][number]['action']): void {

@@ -12,7 +12,7 @@ import {
   type ResourceType,
 } from '../../kube/object.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
-import { KubernetesLabel } from '../../machines/engine/annotations.ts';
+import { KubernetesLabel, Label } from '../../machines/engine/annotations.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
 import { observeCustomResource } from '../../machines/engine/promotion.ts';
@@ -44,6 +44,7 @@ import {
 import { RolloutShortcut } from './rollout-shortcut.ts';
 import { PlanError } from './schema.ts';
 import { isOwnResource, isPlanInput, isSecret } from './selection.ts';
+import { listCorrectableFields } from '../../machines/engine/protected-field.ts';
 
 /** The result of a `Change`. `before` is undefined for a new object, and `after` for a deleted one. */
 export interface AppliedChange {
@@ -65,6 +66,9 @@ const delays: Partial<SimulationDelays> = {
   ...Object.fromEntries(['controller', 'schedule', 'bind', 'kubelet', 'pull', 'init'].map((name) => [name, none])),
   stop: [stopMs, stopMs],
 };
+
+/** A Pod that has not started in the real cluster must not start here before the operator has seen the change. */
+const firstStartDelayMs = 30_000;
 
 /** A run ends after this long without a change. The longer time exceeds every interval at which the operator polls. */
 const quietMs = { ready: 5000, blocked: 130_000 };
@@ -90,8 +94,13 @@ export class Simulation {
   /** The virtual time of the last change, or the time at which the last Pod will have started. */
   #busyUntil = 0;
 
+  /** The resources that have never started, as `kind/name` in the form of their labels. */
+  readonly #correctable: ReadonlySet<string>;
+
   constructor(kinds: readonly KindDefinition[], copy: ClusterCopy) {
     [this.kinds, this.copy, this.#clock] = [kinds, copy, new VirtualClock(copy.time)];
+    const correctable = copy.objects.filter((object) => listCorrectableFields(object).length > 0);
+    this.#correctable = new Set(correctable.map(({ kind, metadata }) => `${kind.toLowerCase()}/${metadata.name}`));
     this.durations = new PodDurations(copy.objects);
     this.world = startSimulatedCluster({
       clock: this.#clock,
@@ -291,7 +300,13 @@ export class Simulation {
       this.warnings.add(
         'The plan ends at the check of the restore, because it cannot read the backup storage. A confirmed restore stops the APIs and replaces all databases.',
       );
-    return runsToCompletion(pod) ? { runMs: ms, ...result } : { readyAfterMs: ms };
+    if (runsToCompletion(pod)) return { runMs: ms, ...result };
+    return { readyAfterMs: ms, ...(this.#isAwaitingFirstStart(pod) && { pullMs: firstStartDelayMs }) };
+  }
+
+  #isAwaitingFirstStart({ metadata: { uid, labels = {} } }: KubeObject): boolean {
+    const owner = this.#correctable.has(`${labels[Label.name]}/${labels[Label.instance]}`);
+    return owner && this.copy.objects.some(({ metadata }) => metadata.uid === uid);
   }
 }
 

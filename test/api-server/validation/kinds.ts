@@ -350,7 +350,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
             spec: { availability: 'HA' },
             patch: { availability: 'Single' },
             field: 'spec',
-            expectedError: celRuleMatching('oldSelf.spec.availability'),
+            expectedError: celRuleMatching('oldSelf.availability'),
           },
         ],
       },

@@ -41,7 +41,10 @@ export function listFieldConstraints(crd: KubeObject): FieldConstraints[] {
     path: fieldPath.slice(1),
     isValueField: false,
     errorMessages: [],
-    rules: [{ expression: rule, ...messages }],
+    // The test cases name a field relative to the object that reports the error.
+    rules: [
+      { expression: fieldPath.startsWith('.spec') ? rule.replaceAll(`elf${fieldPath}.`, 'elf.') : rule, ...messages },
+    ],
   }));
   return [...onRoot, ...walk(root.properties?.['spec'] ?? {}, 'spec')];
 }

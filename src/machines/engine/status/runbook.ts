@@ -212,6 +212,13 @@ export const commonRunbook = (group: string): Runbook => ({
     commands: [editSpecCommand],
     docsPage: 'configure/high-availability.md',
   },
+  DataExists: {
+    requiresUserAction: true,
+    description:
+      'A field that protects data was corrected, but the component may have started before the operator could apply the correction. The operator changes nothing. Restore the value that the condition message names.',
+    commands: [editSpecCommand],
+    docsPage: 'troubleshooting/first-deployment.md',
+  },
   DependencyNotReady: {
     description:
       'A dependency of this custom resource does not exist or is not Ready. Create or repair the dependency, or change the reference in the spec.',

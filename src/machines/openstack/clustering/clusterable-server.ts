@@ -12,7 +12,8 @@ import type { StorageSpec } from '../../resources/data/volume.ts';
 import { withCertificateReload, type CertificateReload } from '../tls/certificate-reload.ts';
 import { transportSecretName } from '../tls/transport-certificate.ts';
 import { imageField, releaseField, releaseMatchesImageRules, replicasField } from '../config/spec-fields.ts';
-import { schedulingFields, serviceMetadataFields, storageField, storageRules } from '../config/spec-fields.ts';
+import { schedulingFields, serviceMetadataFields, storageField, protectStorage } from '../config/spec-fields.ts';
+import { irreversibleFlag, type ProtectedField } from '../../engine/protected-field.ts';
 
 /** The spec fields of a kind that runs one server, either standalone or as a cluster. */
 export const clusterableServerFields = {
@@ -28,7 +29,7 @@ export const clusterableServerFields = {
 /** Returns the boolean spec field that enables clustering. `mode` completes the sentence "Whether to run …". */
 export function clusteringField(mode: string) {
   const details =
-    'A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it.';
+    'A cluster of 3 replicas stays available if one replica fails. After a member has started, you cannot disable clustering.';
   return z.boolean().default(false).describe(`Whether to run ${mode}. ${details} Defaults to false.`);
 }
 
@@ -47,12 +48,13 @@ export function clusterableServerRules(flagField: string, cluster: string): read
       rule: `!self.${flagField} || !has(self.replicas) || self.replicas in [0, 1, 3, 5]`,
       message: `replicas must be 0, 1, 3 or 5 when ${flagField} is true, because an even number of members does not improve fault tolerance`,
     },
-    {
-      rule: `self.${flagField} || !oldSelf.${flagField}`,
-      message: `${flagField} must remain true, because ${cluster} cannot be converted to a standalone server. To run one member, set replicas to 1`,
-    },
-    ...storageRules,
   ];
+}
+
+/** Returns the protected fields of a server. The arguments are those of `clusterableServerRules`. */
+export function protectServer(flagField: string, cluster: string): readonly ProtectedField[] {
+  const message = `${flagField} must remain true, because ${cluster} cannot be converted to a standalone server. To run one member, set replicas to 1`;
+  return [irreversibleFlag(flagField, message), ...protectStorage('storage')];
 }
 
 /** The container options of a server, except the image and the scheduling options, which `clusterableServer` adds. */

@@ -25,6 +25,8 @@ import { httpProxyField } from '../../resources/network/http-proxy.ts';
 
 export type { TlsSpec } from '../tls/tls-spec.ts';
 import { logFormatField } from './logging.ts';
+import { immutableField, type ProtectedField } from '../../engine/protected-field.ts';
+import { toStoredMilliValue, type Quantity } from '../../../kube/quantity.ts';
 export { objectNameField, celValidations, patternStringField, apiTlsField };
 
 /** Extended resources are omitted, because a device plugin would give the containers access to devices of the host. */
@@ -398,33 +400,32 @@ export const storageField = z
   .strictObject({
     size: sizeField({ min: '1Mi' })
       .default('10Gi')
-      .describe('Size of the volume. Can be increased but not decreased. Defaults to 10Gi.'),
+      .describe('Size of the volume. Cannot be decreased once the volume may hold data. Defaults to 10Gi.'),
     storageClassName: objectNameField('a StorageClass')
       .optional()
-      .describe("Name of the StorageClass for the volume. Immutable. Defaults to the cluster's default StorageClass."),
+      .describe(
+        "Name of the StorageClass for the volume. Immutable once the volume may hold data. Defaults to the cluster's default StorageClass.",
+      ),
   })
   .prefault({})
   .describe('Size and StorageClass of the persistent volume that stores the data.');
 
-/**
- * Returns the CEL rules for a field that uses `storageField`: the size cannot shrink, and the StorageClass is
- * immutable.
- */
-export function storageRulesFor(field: string): readonly CelValidationRule[] {
-  const [current, old] = [`self.${field}`, `oldSelf.${field}`];
+/** Protects a field that uses `storageField`: the size cannot shrink, and the StorageClass cannot change. */
+export function protectStorage(field: string): readonly ProtectedField[] {
+  const sizeOf = (size: unknown): bigint => toStoredMilliValue(size as Quantity) ?? 0n;
   return [
     {
-      rule: atMostExpression(`${old}.size`, `${current}.size`),
+      path: `${field}.size`,
+      rule: atMostExpression(`oldSelf.${field}.size`, `self.${field}.size`),
       message: `${field}.size must not be decreased. Specify the current size or a larger one`,
+      allows: (before, after) => sizeOf(before) <= sizeOf(after),
     },
-    {
-      rule: `has(${current}.storageClassName) == has(${old}.storageClassName) && (!has(${current}.storageClassName) || ${current}.storageClassName == ${old}.storageClassName)`,
-      message: `${field}.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data`,
-    },
+    immutableField(
+      `${field}.storageClassName`,
+      `${field}.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data`,
+    ),
   ];
 }
-
-export const storageRules = storageRulesFor('storage');
 
 /**
  * The schema of `spec.release`. Only the CRD restricts its values, so that the operator can parse a stored spec with an
@@ -505,15 +506,10 @@ export const commonServiceFields = {
   deletionPolicy: deletionPolicyField,
 };
 
-/** CEL rules for every service that stores its data in MariaDB. */
-export const databaseServiceRules: readonly CelValidationRule[] = [
-  ...releaseMatchesImageRules,
-  {
-    rule: 'self.mariadbRef == oldSelf.mariadbRef',
-    message:
-      'mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value',
-  },
-];
+export const mariadbRefField = immutableField(
+  'mariadbRef',
+  'mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value',
+);
 
 /** The dependencies that the `…Ref` fields of `commonServiceFields` refer to. */
 export const commonServiceDependencies = {

@@ -32,12 +32,13 @@ import {
   listRefusedAssignments,
   listRefusedQuotas,
 } from './requests.ts';
-import { inventoryRules, inventorySpec, type InventorySpec as Spec } from './spec.ts';
+import { controlPlaneRefField, inventoryRules, inventorySpec, type InventorySpec as Spec } from './spec.ts';
 import { sharedCABundle } from '../clients/site-cas.ts';
 import { inheritOverrides } from '../config/cloud-overrides.ts';
 import { waitingFor, withGates } from '../../engine/gate.ts';
 import { pythonProgram } from '../../engine/asset.ts';
 import { withReport } from '../../resources/refinement.ts';
+import { withDataGuards } from '../../resources/data/data-guard.ts';
 
 type Scope = RenderContext<Spec>;
 
@@ -229,7 +230,7 @@ export const openStackInventory = defineKind(
     minimalSpec: { controlPlaneRef: 'cloud' },
     sizeAdvice: 'Split the inventory: declare the new entries in another OpenStackInventory',
   },
-  {
+  withDataGuards<Spec, string>([{ writers: ['identity', 'resources', 'images'], fields: [controlPlaneRefField] }], {
     version: 1,
     podDefaults: inheritOverrides('inventory'),
     dependencies: {
@@ -279,5 +280,5 @@ export const openStackInventory = defineKind(
         removes: 'Keystone accounts and role assignments',
       },
     ],
-  },
+  }),
 );

@@ -16,6 +16,7 @@ import { deletionPolicyField } from '../config/spec-fields.ts';
 import { monitorAccountName } from '../monitor/result.ts';
 import { providerNetworkNameField } from '../nodes/ovn-client.ts';
 import { objectStoreUser } from '../service/object-store-spec.ts';
+import { immutableField } from '../../engine/protected-field.ts';
 
 const nameField = singleLineField('the name', 64);
 
@@ -264,7 +265,7 @@ const account = z.strictObject({
 
 export const inventorySpec = z.strictObject({
   controlPlaneRef: objectNameField('an OpenStackControlPlane', 20).describe(
-    'Name of the OpenStackControlPlane in this namespace. Immutable.',
+    'Name of the OpenStackControlPlane in this namespace. Immutable once the inventory has been applied.',
   ),
   flavors: namedList(flavor, 1024).describe('Public flavors.'),
   images: namedList(image, 256).describe('Images, which the operator downloads and verifies.'),
@@ -284,12 +285,12 @@ export const inventorySpec = z.strictObject({
   ),
 });
 
+export const controlPlaneRefField = immutableField(
+  'controlPlaneRef',
+  'controlPlaneRef must not be changed, because the accounts would stay valid in the previous cloud. Create another OpenStackInventory',
+);
+
 export const inventoryRules: readonly CelValidationRule[] = [
-  {
-    rule: 'self.controlPlaneRef == oldSelf.controlPlaneRef',
-    message:
-      'controlPlaneRef must not be changed, because the accounts would stay valid in the previous cloud. Create another OpenStackInventory',
-  },
   {
     rule: 'self.accounts.all(account, self.projects.exists(project, project.name == account.project))',
     message: 'the project of each account must be listed in projects',

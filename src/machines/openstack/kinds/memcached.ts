@@ -32,6 +32,7 @@ import { optionalResource, optionalWorkload } from '../../resources/optional-res
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { defineKindWithOverrides } from '../../resources/pods/override-check.ts';
 import { usesIPv6, wildcardAddress } from '../../resources/network/ip-family.ts';
+import { withDataGuards } from '../../resources/data/data-guard.ts';
 
 const startScript = asset(import.meta.url, 'scripts/start_memcached.sh');
 
@@ -85,7 +86,7 @@ export const memcached = defineKindWithOverrides(
     spec,
     rules: releaseMatchesImageRules,
   },
-  {
+  withDataGuards<Spec>([{ writers: ['server'], fields: [] }], {
     version: 1,
     scaleTarget: 'server',
     allowFrom: {
@@ -124,7 +125,7 @@ export const memcached = defineKindWithOverrides(
         ],
       },
     },
-  },
+  }),
 );
 
 /** Declares the Deployment of a server. A restore deletes its Pod to empty the cache. */

@@ -207,6 +207,12 @@ export const runbook: Runbook = {
     docsPage: 'operate/upgrade.md',
     commands: [editSpecCommand],
   },
+  ReleaseKept: {
+    description:
+      'A server has not become Ready, and does not follow spec.release of the control plane, because the operator cannot prove that it has never started. Set the field that the message names.',
+    docsPage: 'troubleshooting/first-deployment.md',
+    commands: [editSpecCommand],
+  },
   IncompatibleRelease: {
     requiresUserAction: true,
     description:

@@ -6,7 +6,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { buildCapability } from '../../engine/status/capability.ts';
 import { defineKindWithOverrides } from '../../resources/pods/override-check.ts';
 import { insecureOptionConditions } from '../config/insecure-options.ts';
-import { commonServiceDependencies, databaseServiceRules } from '../config/spec-fields.ts';
+import { commonServiceDependencies, mariadbRefField, releaseMatchesImageRules } from '../config/spec-fields.ts';
 import { servicePodDefaults } from '../clients/timeouts.ts';
 import { applicationCredential } from '../credentials/application-credential.ts';
 import { defineCredentialRotation } from '../credentials/credential-rotation.ts';
@@ -32,6 +32,8 @@ import { serviceContainer, serviceWorkloads } from './service-workloads.ts';
 import { getCABundle } from '../clients/site-cas.ts';
 import { disabledPatchesEnv, listPatches } from '../patches/load.ts';
 import { definitionError } from '../../engine/definition-error.ts';
+import { withDataGuards } from '../../resources/data/data-guard.ts';
+import { databaseGuard } from '../database/first-use.ts';
 
 /** The schemas of a service's own spec and status fields. */
 interface ServiceSchemas<Fields, Status> {
@@ -131,9 +133,9 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
       ...omitUndefined({ minimalSpec: crd.minimalSpec }),
       status: z.object({ ...apiStatusFields, ...crd.status }),
       columns: [...(crd.columns ?? []), apiEndpointColumn],
-      rules: [...databaseServiceRules, ...(crd.rules ?? [])],
+      rules: [...releaseMatchesImageRules, ...(crd.rules ?? [])],
     },
-    {
+    withDataGuards<BaseServiceSpec, string>(listDataGuards(options), {
       version: 1,
       podDefaults: (scope) => ({
         ...servicePodDefaults(scope, options.database.section),
@@ -168,7 +170,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
         ...patchConditions(scope, service.patches),
       ],
       status: (scope) => ({ ...buildApiStatus(scope, url(scope)), ...options.status?.(scope) }),
-    } satisfies ReconcilePlan<BaseServiceSpec> as ReconcilePlan<unknown>,
+    }) as ReconcilePlan<unknown>,
   );
   const service: ServiceDescriptor = {
     name,
@@ -193,6 +195,10 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
   };
   const untyped: OpenStackServiceKind = { ...serviceKind, service };
   return untyped as TypedService<Fields, Status>;
+}
+
+function listDataGuards({ dataGuards = [] }: AnyServiceOptions) {
+  return [databaseGuard('db-create', mariadbRefField), ...dataGuards];
 }
 
 /** Adds the storage backends to the service's own capabilities. */

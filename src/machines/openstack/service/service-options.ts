@@ -35,6 +35,7 @@ import type { StorageClient } from './storage-check.ts';
 import type { PythonProgram } from '../../engine/programs.ts';
 import type { RuntimePatch } from '../patches/patch.ts';
 import type { Preload } from '../patches/load.ts';
+import type { DataGuard } from '../../resources/data/data-guard.ts';
 
 /** Returns the container options that replace the generated `defaults`. */
 export type ContainerOverrides<Spec> = (
@@ -288,6 +289,8 @@ export interface ServiceOptions<Spec> extends Pick<
     readonly minimalSpec?: {};
     readonly extraConfigRules?: readonly ExtraConfigRule[];
   };
+  /** The service's own fields that must not change once its data exists. */
+  readonly dataGuards?: readonly DataGuard<Spec>[];
   /** Additional Secrets. They exist before the configuration is rendered. */
   readonly secrets?: readonly ManagedResource<Spec>[];
   /** Returns additional files for the `-config` Secret. */

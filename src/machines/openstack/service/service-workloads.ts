@@ -35,6 +35,7 @@ import type {
 import type { BaseServiceSpec } from './service-spec.ts';
 import { uwsgiContainerOptions } from './uwsgi.ts';
 import { listPreloaded, sitePatchEnv } from '../patches/load.ts';
+import { observeResource, waitingFor, withGates } from '../../engine/gate.ts';
 
 /** A workload of the service. `id` is the name suffix of its Deployment. */
 type Component = WorkloadContainerOptions<BaseServiceSpec> & { readonly id: string };
@@ -153,11 +154,15 @@ function apiResources(
     optionalResource(deploymentVolume({ ...volume, component: id }), ({ cr }) =>
       hasVolume(cr.spec) ? undefined : 'The API does not store data on a volume',
     );
+  // An unschedulable Pod would hide why its volume cannot be created.
+  const gate = waitingFor<BaseServiceSpec>('volumes', ({ scope, action }) =>
+    action.verb === 'create' && claim && observeResource(scope, claim).health === 'blocked' ? 'its volume' : undefined,
+  );
   return [
     ...(claim ? [claim] : []),
     apiService<BaseServiceSpec>(id, port),
     podDisruptionBudget({ workloadId: id, replicas }),
-    deployment,
+    claim ? withGates(deployment, gate) : deployment,
   ];
 }
 

@@ -816,14 +816,14 @@ spec:
                   properties:
                     size:
                       default: 10Gi
-                      description: Size of the volume. Can be increased but not decreased. Defaults to 10Gi.
+                      description: Size of the volume. Cannot be decreased once the volume may hold data. Defaults to 10Gi.
                       x-kubernetes-validations:
                         - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0)))"
                           message: size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
                     storageClassName:
-                      description: Name of the StorageClass for the volume. Immutable. Defaults to the cluster's default StorageClass.
+                      description: Name of the StorageClass for the volume. Immutable once the volume may hold data. Defaults to the cluster's default StorageClass.
                       type: string
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1104,8 +1104,6 @@ spec:
               x-kubernetes-validations:
                 - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                   message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
-                - rule: self.mariadbRef == oldSelf.mariadbRef
-                  message: mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value
                 - rule: has(self.ceph) == has(self.rbd)
                   message: ceph and rbd must be set together. ceph identifies the cluster, and rbd selects the pool and the user
                 - rule: "!has(self.rbd) || !has(self.s3)"
@@ -1114,10 +1112,6 @@ spec:
                   message: extraConfig must not set show_image_direct_url if s3 is set, because an S3 location can contain the key
                 - rule: "!has(self.replicas) || self.replicas <= 1 || (has(self.rbd) && !self.rbd.keepFileStore) || (has(self.s3) && !self.s3.keepFileStore)"
                   message: replicas must be 0 or 1, because only one Glance Pod can write to the image volume. To run more replicas, set rbd or s3 without keepFileStore
-                - rule: "[oldSelf.storage.size].all(v, [string(v)].all(a, [self.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))))"
-                  message: storage.size must not be decreased. Specify the current size or a larger one
-                - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)
-                  message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
             status:
               type: object
               description: Observed state of the custom resource. Only the operator updates the status.
@@ -2012,6 +2006,13 @@ spec:
                       - name
                       - type
                       - count
+                correctableFields:
+                  description: Spec fields that you can still correct, because no data depends on them yet. The API server applies the rules that protect data only to the other fields.
+                  maxItems: 32
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 64
                 replicas:
                   type: integer
                   format: int32
@@ -2249,3 +2250,12 @@ spec:
             - rule: self.metadata.name.size() <= 32 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most 32 characters
               fieldPath: .metadata.name
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'mariadbRef' in oldSelf.status.correctableFields) || (has(self.spec.mariadbRef) == has(oldSelf.spec.mariadbRef) && (!has(self.spec.mariadbRef) || self.spec.mariadbRef == oldSelf.spec.mariadbRef))
+              message: mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value
+              fieldPath: .spec
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'storage.size' in oldSelf.status.correctableFields) || ([oldSelf.spec.storage.size].all(v, [string(v)].all(a, [self.spec.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))
+              message: storage.size must not be decreased. Specify the current size or a larger one
+              fieldPath: .spec
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'storage.storageClassName' in oldSelf.status.correctableFields) || (has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))
+              message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
+              fieldPath: .spec

@@ -802,7 +802,7 @@ spec:
                         - secretName
                 region:
                   default: RegionOne
-                  description: OpenStack region in which the service endpoints are registered. Immutable. Defaults to RegionOne.
+                  description: OpenStack region in which the service endpoints are registered. Immutable once Keystone has its catalog. Defaults to RegionOne.
                   type: string
                   maxLength: 64
                   pattern: ^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
@@ -1555,10 +1555,6 @@ spec:
               x-kubernetes-validations:
                 - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                   message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
-                - rule: self.mariadbRef == oldSelf.mariadbRef
-                  message: mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value
-                - rule: self.region == oldSelf.region
-                  message: region must not be changed, because the Keystone catalog already lists the service endpoints under the current region name. Restore the previous value
                 - rule: "!has(self.oidc) || !has(self.ldap) || self.ldap.all(each, each.domain != self.oidc.domain)"
                   message: oidc.domain must differ from every LDAP domain, because LDAP domains are read-only
                 - rule: "!has(self.oidc) || !has(self.publicEndpoint) || self.publicEndpoint.matches('^https?://[^/]+$')"
@@ -2429,6 +2425,13 @@ spec:
                   description: Identifier of the Keystone database. The identifier changes when the database is replaced. The operator then registers the users and endpoints of the other OpenStack services in Keystone again.
                   type: string
                   maxLength: 64
+                correctableFields:
+                  description: Spec fields that you can still correct, because no data depends on them yet. The API server applies the rules that protect data only to the other fields.
+                  maxItems: 32
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 64
                 replicas:
                   type: integer
                   format: int32
@@ -2666,3 +2669,9 @@ spec:
             - rule: self.metadata.name.size() <= 32 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most 32 characters
               fieldPath: .metadata.name
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'mariadbRef' in oldSelf.status.correctableFields) || (has(self.spec.mariadbRef) == has(oldSelf.spec.mariadbRef) && (!has(self.spec.mariadbRef) || self.spec.mariadbRef == oldSelf.spec.mariadbRef))
+              message: mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value
+              fieldPath: .spec
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'region' in oldSelf.status.correctableFields) || (has(self.spec.region) == has(oldSelf.spec.region) && (!has(self.spec.region) || self.spec.region == oldSelf.spec.region))
+              message: region must not be changed, because the Keystone catalog already lists the service endpoints under the current region name. Restore the previous value
+              fieldPath: .spec

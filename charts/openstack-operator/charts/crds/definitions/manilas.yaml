@@ -1054,8 +1054,6 @@ spec:
               x-kubernetes-validations:
                 - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                   message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
-                - rule: self.mariadbRef == oldSelf.mariadbRef
-                  message: mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value
                 - rule: "!has(self.image) || !self.image.matches('(^|/)manila-api(:[^/@]*)?@')"
                   message: image must use a tag instead of a digest, because the operator reuses the tag of the manila-api image to pull the other images of this service. To use digests, set spec.imagePins instead
             status:
@@ -1952,6 +1950,13 @@ spec:
                       - name
                       - type
                       - count
+                correctableFields:
+                  description: Spec fields that you can still correct, because no data depends on them yet. The API server applies the rules that protect data only to the other fields.
+                  maxItems: 32
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 64
                 replicas:
                   type: integer
                   format: int32
@@ -2191,3 +2196,6 @@ spec:
             - rule: self.metadata.name.size() <= 32 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most 32 characters
               fieldPath: .metadata.name
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'mariadbRef' in oldSelf.status.correctableFields) || (has(self.spec.mariadbRef) == has(oldSelf.spec.mariadbRef) && (!has(self.spec.mariadbRef) || self.spec.mariadbRef == oldSelf.spec.mariadbRef))
+              message: mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value
+              fieldPath: .spec

@@ -472,14 +472,14 @@ spec:
                   properties:
                     size:
                       default: 10Gi
-                      description: Size of the volume. Can be increased but not decreased. Defaults to 10Gi.
+                      description: Size of the volume. Cannot be decreased once the volume may hold data. Defaults to 10Gi.
                       x-kubernetes-validations:
                         - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0)))"
                           message: size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
                     storageClassName:
-                      description: Name of the StorageClass for the volume. Immutable. Defaults to the cluster's default StorageClass.
+                      description: Name of the StorageClass for the volume. Immutable once the volume may hold data. Defaults to the cluster's default StorageClass.
                       type: string
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -488,7 +488,7 @@ spec:
                           message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 galeraEnabled:
                   default: false
-                  description: Whether to run MariaDB as a Galera cluster. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.
+                  description: Whether to run MariaDB as a Galera cluster. A cluster of 3 replicas stays available if one replica fails. After a member has started, you cannot disable clustering. Defaults to false.
                   type: boolean
                 external:
                   description: Existing server (MariaDB 10.11 or later, or MySQL 8.4 or later) that stores the databases. If set, the operator runs no database server and backs up only keys. The image and the Pod settings then apply to the Pods that check and prepare the server. Cannot be added to or removed from an existing resource.
@@ -628,14 +628,6 @@ spec:
                   message: replicas must be 0 or 1 unless galeraEnabled is true. To run a Galera cluster, set galeraEnabled to true
                 - rule: "!self.galeraEnabled || !has(self.replicas) || self.replicas in [0, 1, 3, 5]"
                   message: replicas must be 0, 1, 3 or 5 when galeraEnabled is true, because an even number of members does not improve fault tolerance
-                - rule: self.galeraEnabled || !oldSelf.galeraEnabled
-                  message: galeraEnabled must remain true, because a Galera cluster cannot be converted to a standalone server. To run one member, set replicas to 1
-                - rule: "[oldSelf.storage.size].all(v, [string(v)].all(a, [self.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))))"
-                  message: storage.size must not be decreased. Specify the current size or a larger one
-                - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)
-                  message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
-                - rule: has(self.external) == has(oldSelf.external)
-                  message: external must not be added or removed, because the operator does not move the databases. To move them, see the page "Use an external database" in the documentation
                 - rule: "!has(self.external) || !self.galeraEnabled"
                   message: galeraEnabled must be false if external is set
                 - rule: "!has(self.external) || ((!has(self.replicas) || self.replicas == 1) && string(self.storage.size) == '10Gi' && !has(self.spread) && !has(self.extraConfig) && !has(self.storage.storageClassName))"
@@ -1490,6 +1482,13 @@ spec:
                   description: Last value of the openstack.k8s.io/accept-data annotation that the operator processed. You set that annotation after you replace or restore the database volume, to allow the OpenStack services to use the data on the volume.
                   type: string
                   maxLength: 128
+                correctableFields:
+                  description: Spec fields that you can still correct, because no data depends on them yet. The API server applies the rules that protect data only to the other fields.
+                  maxItems: 32
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 64
                 replicas:
                   type: integer
                   format: int32
@@ -1727,3 +1726,15 @@ spec:
             - rule: self.metadata.name.size() <= 32 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most 32 characters
               fieldPath: .metadata.name
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'galeraEnabled' in oldSelf.status.correctableFields) || (self.spec.galeraEnabled || !oldSelf.spec.galeraEnabled)
+              message: galeraEnabled must remain true, because a Galera cluster cannot be converted to a standalone server. To run one member, set replicas to 1
+              fieldPath: .spec
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'storage.size' in oldSelf.status.correctableFields) || ([oldSelf.spec.storage.size].all(v, [string(v)].all(a, [self.spec.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))
+              message: storage.size must not be decreased. Specify the current size or a larger one
+              fieldPath: .spec
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'storage.storageClassName' in oldSelf.status.correctableFields) || (has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))
+              message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
+              fieldPath: .spec
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'external' in oldSelf.status.correctableFields) || (has(self.spec.external) == has(oldSelf.spec.external))
+              message: external must not be added or removed, because the operator does not move the databases. To move them, see the page "Use an external database" in the documentation
+              fieldPath: .spec

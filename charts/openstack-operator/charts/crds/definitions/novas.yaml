@@ -883,7 +883,7 @@ spec:
                     - fake
                 cellName:
                   default: cell1
-                  description: Name of the Nova cell. Immutable. Defaults to cell1.
+                  description: Name of the Nova cell. Immutable once the cell is registered. Defaults to cell1.
                   type: string
                   maxLength: 32
                   pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
@@ -1398,10 +1398,6 @@ spec:
               x-kubernetes-validations:
                 - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                   message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
-                - rule: self.mariadbRef == oldSelf.mariadbRef
-                  message: mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value
-                - rule: self.cellName == oldSelf.cellName
-                  message: cellName must not be changed, because the cell is registered under this name in the Nova database. Restore the previous value
                 - rule: self.cellName != 'cell0'
                   message: cellName must not be cell0, which Nova reserves for instances that could not be scheduled. Use a different name, such as cell1
                 - rule: self.virtType == 'fake' || !has(self.computeReplicas)
@@ -2362,6 +2358,13 @@ spec:
                       - name
                       - type
                       - count
+                correctableFields:
+                  description: Spec fields that you can still correct, because no data depends on them yet. The API server applies the rules that protect data only to the other fields.
+                  maxItems: 32
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 64
                 replicas:
                   type: integer
                   format: int32
@@ -2599,3 +2602,9 @@ spec:
             - rule: self.metadata.name.size() <= 32 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most 32 characters
               fieldPath: .metadata.name
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'mariadbRef' in oldSelf.status.correctableFields) || (has(self.spec.mariadbRef) == has(oldSelf.spec.mariadbRef) && (!has(self.spec.mariadbRef) || self.spec.mariadbRef == oldSelf.spec.mariadbRef))
+              message: mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value
+              fieldPath: .spec
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'cellName' in oldSelf.status.correctableFields) || (has(self.spec.cellName) == has(oldSelf.spec.cellName) && (!has(self.spec.cellName) || self.spec.cellName == oldSelf.spec.cellName))
+              message: cellName must not be changed, because the cell is registered under this name in the Nova database. Restore the previous value
+              fieldPath: .spec

@@ -88,7 +88,7 @@ spec:
               properties:
                 region:
                   default: RegionOne
-                  description: OpenStack region in which the service endpoints are registered. Immutable. Defaults to RegionOne.
+                  description: OpenStack region in which the service endpoints are registered. Immutable once Keystone has its catalog. Defaults to RegionOne.
                   type: string
                   maxLength: 64
                   pattern: ^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
@@ -170,7 +170,7 @@ spec:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: the name of an OpenStackBackupSchedule must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 availability:
-                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon run 2 replicas each. An API that stores data on a PersistentVolumeClaim keeps 1 replica. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot return to Single after status.availability has become HA. Defaults to Single.
+                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon run 2 replicas each. An API that stores data on a PersistentVolumeClaim keeps 1 replica. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot return to Single after a cluster has started. Defaults to Single.
                   type: string
                   enum:
                     - Single
@@ -231,10 +231,6 @@ spec:
                           message: endpoints.public.hosts must map API names to hostnames. The valid API names are keystone, designate, glance, cinder, placement, neutron, nova, barbican, heat, manila, octavia, horizon, novnc
                         - rule: has(self.domains) || ((has(self.service) && (self.service.type == 'LoadBalancer' || has(self.service.address))) && !(has(self.gateway) || has(self.ingress))) || (has(self.hosts) && ['keystone', 'glance', 'placement', 'neutron', 'nova'].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || 'novnc' in self.hosts))
                           message: each API must have a hostname. Set endpoints.public.domains, or list every API in endpoints.public.hosts. If you use only Services, you can set endpoints.public.service.address instead
-                        - rule: "!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains"
-                          message: endpoints.public.domains must keep the domain that is currently listed first, because clients use it. To change the domain, put the new one first and keep the old one. Remove the old one in a later update, after the clients have migrated
-                        - rule: "!has(oldSelf.hosts) || !has(self.hosts) || oldSelf.hosts.all(name, !(name in self.hosts) || oldSelf.hosts[name][0] in self.hosts[name])"
-                          message: endpoints.public.hosts must keep the hostname that is currently listed first for each API, because clients use it. To change a hostname, put the new one first and keep the old one. Remove the old one in a later update, after the clients have migrated
                       description: External access to the OpenStack APIs through a Gateway, Ingresses or Services. If omitted, the APIs are reachable only inside the cluster.
                       properties:
                         domains:
@@ -1357,12 +1353,6 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                       message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
-                    - rule: "[oldSelf.storage.size].all(v, [string(v)].all(a, [self.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))))"
-                      message: storage.size must not be decreased. Specify the current size or a larger one
-                    - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)
-                      message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
-                    - rule: has(self.external) == has(oldSelf.external)
-                      message: external must not be added or removed, because the operator does not move the databases. To move them, see the page "Use an external database" in the documentation
                     - rule: "!has(self.external) || ((!has(self.replicas) || self.replicas == 1) && string(self.storage.size) == '10Gi' && !has(self.spread) && !has(self.extraConfig) && !has(self.storage.storageClassName))"
                       message: replicas, storage, spread and extraConfig must be omitted if external is set, because the operator runs no database server
                   description: Settings for the MariaDB custom resource that the control plane creates. MariaDB deploys the SQL database for the OpenStack services, as a single server or a Galera cluster, or connects them to an external server.
@@ -1382,7 +1372,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -1465,14 +1455,14 @@ spec:
                       properties:
                         size:
                           default: 10Gi
-                          description: Size of the volume. Can be increased but not decreased. Defaults to 10Gi.
+                          description: Size of the volume. Cannot be decreased once the volume may hold data. Defaults to 10Gi.
                           x-kubernetes-validations:
                             - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0)))"
                               message: size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                         storageClassName:
-                          description: Name of the StorageClass for the volume. Immutable. Defaults to the cluster's default StorageClass.
+                          description: Name of the StorageClass for the volume. Immutable once the volume may hold data. Defaults to the cluster's default StorageClass.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1481,7 +1471,7 @@ spec:
                               message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     galeraEnabled:
                       default: false
-                      description: Whether to run MariaDB as a Galera cluster. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.
+                      description: Whether to run MariaDB as a Galera cluster. A cluster of 3 replicas stays available if one replica fails. After a member has started, you cannot disable clustering. Defaults to false.
                       type: boolean
                     external:
                       description: Existing server (MariaDB 10.11 or later, or MySQL 8.4 or later) that stores the databases. If set, the operator runs no database server and backs up only keys. The image and the Pod settings then apply to the Pods that check and prepare the server. Cannot be added to or removed from an existing resource.
@@ -1599,10 +1589,6 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                       message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
-                    - rule: "[oldSelf.storage.size].all(v, [string(v)].all(a, [self.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))))"
-                      message: storage.size must not be decreased. Specify the current size or a larger one
-                    - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)
-                      message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
                   description: Settings for the RabbitMQ custom resource that the control plane creates. RabbitMQ deploys the message broker for Nova and Neutron, as a single server or a cluster.
                   type: object
                   properties:
@@ -1620,7 +1606,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -1703,14 +1689,14 @@ spec:
                       properties:
                         size:
                           default: 10Gi
-                          description: Size of the volume. Can be increased but not decreased. Defaults to 10Gi.
+                          description: Size of the volume. Cannot be decreased once the volume may hold data. Defaults to 10Gi.
                           x-kubernetes-validations:
                             - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0)))"
                               message: size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                         storageClassName:
-                          description: Name of the StorageClass for the volume. Immutable. Defaults to the cluster's default StorageClass.
+                          description: Name of the StorageClass for the volume. Immutable once the volume may hold data. Defaults to the cluster's default StorageClass.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1719,7 +1705,7 @@ spec:
                               message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     clusterEnabled:
                       default: false
-                      description: Whether to run RabbitMQ as a cluster. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.
+                      description: Whether to run RabbitMQ as a cluster. A cluster of 3 replicas stays available if one replica fails. After a member has started, you cannot disable clustering. Defaults to false.
                       type: boolean
                     spread:
                       description: "Pod anti-affinity of the replicas: Required or Preferred. The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required."
@@ -1787,7 +1773,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -1877,10 +1863,6 @@ spec:
                       message: northboundDBReplicas and southboundDBReplicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance
                     - rule: "!has(self.image) || !self.image.matches('(^|/)ovn-nb-db-server(:[^/@]*)?@')"
                       message: image must use a tag instead of a digest, because the operator reuses the tag of the ovn-nb-db-server image to pull the other images of this service. To use digests, set spec.imagePins instead
-                    - rule: "[oldSelf.dbStorage.size].all(v, [string(v)].all(a, [self.dbStorage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))))"
-                      message: dbStorage.size must not be decreased. Specify the current size or a larger one
-                    - rule: has(self.dbStorage.storageClassName) == has(oldSelf.dbStorage.storageClassName) && (!has(self.dbStorage.storageClassName) || self.dbStorage.storageClassName == oldSelf.dbStorage.storageClassName)
-                      message: dbStorage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
                   description: "Settings for the OVNNetwork custom resource that the control plane creates. OVNNetwork deploys OVN for Neutron: the northbound database, the southbound database and ovn-northd. It also runs ovn-controller and Open vSwitch on each node that you label with openstack.k8s.io/network=NAMESPACE.OVNNETWORK_NAME."
                   type: object
                   properties:
@@ -1893,7 +1875,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -1991,14 +1973,14 @@ spec:
                       properties:
                         size:
                           default: 10Gi
-                          description: Size of the volume. Can be increased but not decreased. Defaults to 10Gi.
+                          description: Size of the volume. Cannot be decreased once the volume may hold data. Defaults to 10Gi.
                           x-kubernetes-validations:
                             - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0)))"
                               message: size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                         storageClassName:
-                          description: Name of the StorageClass for the volume. Immutable. Defaults to the cluster's default StorageClass.
+                          description: Name of the StorageClass for the volume. Immutable once the volume may hold data. Defaults to the cluster's default StorageClass.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -2007,7 +1989,7 @@ spec:
                               message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     enableRaftClustering:
                       default: false
-                      description: Whether to run the OVN databases as Raft clusters. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.
+                      description: Whether to run the OVN databases as Raft clusters. A cluster of 3 replicas stays available if one replica fails. After a member has started, you cannot disable clustering. Defaults to false.
                       type: boolean
                     spread:
                       description: "Pod anti-affinity of the replicas: Required or Preferred. The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required."
@@ -2093,7 +2075,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -2948,7 +2930,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -3255,10 +3237,6 @@ spec:
                       message: extraConfig must not set show_image_direct_url if s3 is set, because an S3 location can contain the key
                     - rule: "!has(self.replicas) || self.replicas <= 1 || (has(self.rbd) && !self.rbd.keepFileStore) || (has(self.s3) && !self.s3.keepFileStore)"
                       message: replicas must be 0 or 1, because only one Glance Pod can write to the image volume. To run more replicas, set rbd or s3 without keepFileStore
-                    - rule: "[oldSelf.storage.size].all(v, [string(v)].all(a, [self.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))))"
-                      message: storage.size must not be decreased. Specify the current size or a larger one
-                    - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)
-                      message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
                   description: Settings for the Glance custom resource that the control plane creates. Glance deploys the OpenStack Image service, which stores the disk images that instances boot from.
                   type: object
                   properties:
@@ -3281,7 +3259,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -3390,14 +3368,14 @@ spec:
                       properties:
                         size:
                           default: 10Gi
-                          description: Size of the volume. Can be increased but not decreased. Defaults to 10Gi.
+                          description: Size of the volume. Cannot be decreased once the volume may hold data. Defaults to 10Gi.
                           x-kubernetes-validations:
                             - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0)))"
                               message: size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                         storageClassName:
-                          description: Name of the StorageClass for the volume. Immutable. Defaults to the cluster's default StorageClass.
+                          description: Name of the StorageClass for the volume. Immutable once the volume may hold data. Defaults to the cluster's default StorageClass.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -3667,7 +3645,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -4062,7 +4040,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -4310,7 +4288,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -4673,8 +4651,6 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                       message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
-                    - rule: self.cellName == oldSelf.cellName
-                      message: cellName must not be changed, because the cell is registered under this name in the Nova database. Restore the previous value
                     - rule: self.cellName != 'cell0'
                       message: cellName must not be cell0, which Nova reserves for instances that could not be scheduled. Use a different name, such as cell1
                     - rule: self.virtType == 'fake' || !has(self.computeReplicas)
@@ -4709,7 +4685,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -4845,7 +4821,7 @@ spec:
                         - fake
                     cellName:
                       default: cell1
-                      description: Name of the Nova cell. Immutable. Defaults to cell1.
+                      description: Name of the Nova cell. Immutable once the cell is registered. Defaults to cell1.
                       type: string
                       maxLength: 32
                       pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
@@ -5104,7 +5080,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -5343,7 +5319,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -5639,7 +5615,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -5972,7 +5948,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -6233,7 +6209,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
                       type: string
                       enum:
                         - "2025.1"
@@ -6426,8 +6402,6 @@ spec:
                     - Delete
               description: Desired state of the OpenStackControlPlane resource.
               x-kubernetes-validations:
-                - rule: self.region == oldSelf.region
-                  message: region must not be changed, because the Keystone catalog already lists the service endpoints under the current region name. Restore the previous value
                 - rule: (has(self.availability) && self.availability == 'HA') || ((!has(self.mariadb.replicas) || self.mariadb.replicas <= 1) && (!has(self.rabbitmq.replicas) || self.rabbitmq.replicas <= 1) && (!has(self.ovnNetwork) || (!has(self.ovnNetwork.northboundDBReplicas) || self.ovnNetwork.northboundDBReplicas <= 1) && (!has(self.ovnNetwork.southboundDBReplicas) || self.ovnNetwork.southboundDBReplicas <= 1)))
                   message: availability must be HA to run more than one replica of MariaDB, RabbitMQ or an OVN database
                 - rule: (!has(self.mariadb.replicas) || self.mariadb.replicas in [0, 1, 3, 5]) && (!has(self.rabbitmq.replicas) || self.rabbitmq.replicas in [0, 1, 3, 5])
@@ -7444,6 +7418,13 @@ spec:
                       - name
                       - type
                       - count
+                correctableFields:
+                  description: Spec fields that you can still correct, because no data depends on them yet. The API server applies the rules that protect data only to the other fields.
+                  maxItems: 32
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 64
                 machine:
                   type: object
                   properties:
@@ -7675,6 +7656,45 @@ spec:
             - rule: self.metadata.name.size() <= 20 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most 20 characters
               fieldPath: .metadata.name
-            - rule: (has(self.spec.availability) && self.spec.availability == 'HA') || !(has(oldSelf.spec.availability) && oldSelf.spec.availability == 'HA') || (has(oldSelf.status) && has(oldSelf.status.availability) && oldSelf.status.availability == 'Single')
+            - rule: (has(self.spec.availability) && self.spec.availability == 'HA') || !(has(oldSelf.spec.availability) && oldSelf.spec.availability == 'HA') || (has(oldSelf.status) && has(oldSelf.status.availability) && oldSelf.status.availability == 'Single') || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'availability' in oldSelf.status.correctableFields)
               message: availability must remain HA, because the MariaDB, RabbitMQ and OVN clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas
               fieldPath: .spec
+            - rule: "!has(self.spec.mariadb) || !has(oldSelf.spec.mariadb) || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'mariadb.storage.size' in oldSelf.status.correctableFields) || ([oldSelf.spec.mariadb.storage.size].all(v, [string(v)].all(a, [self.spec.mariadb.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+              message: storage.size must not be decreased. Specify the current size or a larger one
+              fieldPath: .spec.mariadb
+            - rule: "!has(self.spec.mariadb) || !has(oldSelf.spec.mariadb) || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'mariadb.storage.storageClassName' in oldSelf.status.correctableFields) || (has(self.spec.mariadb.storage.storageClassName) == has(oldSelf.spec.mariadb.storage.storageClassName) && (!has(self.spec.mariadb.storage.storageClassName) || self.spec.mariadb.storage.storageClassName == oldSelf.spec.mariadb.storage.storageClassName))"
+              message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
+              fieldPath: .spec.mariadb
+            - rule: "!has(self.spec.mariadb) || !has(oldSelf.spec.mariadb) || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'mariadb.external' in oldSelf.status.correctableFields) || (has(self.spec.mariadb.external) == has(oldSelf.spec.mariadb.external))"
+              message: external must not be added or removed, because the operator does not move the databases. To move them, see the page "Use an external database" in the documentation
+              fieldPath: .spec.mariadb
+            - rule: "!has(self.spec.rabbitmq) || !has(oldSelf.spec.rabbitmq) || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'rabbitmq.storage.size' in oldSelf.status.correctableFields) || ([oldSelf.spec.rabbitmq.storage.size].all(v, [string(v)].all(a, [self.spec.rabbitmq.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+              message: storage.size must not be decreased. Specify the current size or a larger one
+              fieldPath: .spec.rabbitmq
+            - rule: "!has(self.spec.rabbitmq) || !has(oldSelf.spec.rabbitmq) || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'rabbitmq.storage.storageClassName' in oldSelf.status.correctableFields) || (has(self.spec.rabbitmq.storage.storageClassName) == has(oldSelf.spec.rabbitmq.storage.storageClassName) && (!has(self.spec.rabbitmq.storage.storageClassName) || self.spec.rabbitmq.storage.storageClassName == oldSelf.spec.rabbitmq.storage.storageClassName))"
+              message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
+              fieldPath: .spec.rabbitmq
+            - rule: "!has(self.spec.ovnNetwork) || !has(oldSelf.spec.ovnNetwork) || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'ovnNetwork.dbStorage.size' in oldSelf.status.correctableFields) || ([oldSelf.spec.ovnNetwork.dbStorage.size].all(v, [string(v)].all(a, [self.spec.ovnNetwork.dbStorage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+              message: dbStorage.size must not be decreased. Specify the current size or a larger one
+              fieldPath: .spec.ovnNetwork
+            - rule: "!has(self.spec.ovnNetwork) || !has(oldSelf.spec.ovnNetwork) || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'ovnNetwork.dbStorage.storageClassName' in oldSelf.status.correctableFields) || (has(self.spec.ovnNetwork.dbStorage.storageClassName) == has(oldSelf.spec.ovnNetwork.dbStorage.storageClassName) && (!has(self.spec.ovnNetwork.dbStorage.storageClassName) || self.spec.ovnNetwork.dbStorage.storageClassName == oldSelf.spec.ovnNetwork.dbStorage.storageClassName))"
+              message: dbStorage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
+              fieldPath: .spec.ovnNetwork
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'region' in oldSelf.status.correctableFields) || (has(self.spec.region) == has(oldSelf.spec.region) && (!has(self.spec.region) || self.spec.region == oldSelf.spec.region))
+              message: region must not be changed, because the Keystone catalog already lists the service endpoints under the current region name. Restore the previous value
+              fieldPath: .spec
+            - rule: "!has(self.spec.endpoints) || !has(oldSelf.spec.endpoints) || !has(self.spec.endpoints.public) || !has(oldSelf.spec.endpoints.public) || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'endpoints.public.domains' in oldSelf.status.correctableFields) || (!has(oldSelf.spec.endpoints.public.domains) || !has(self.spec.endpoints.public.domains) || oldSelf.spec.endpoints.public.domains[0] in self.spec.endpoints.public.domains)"
+              message: endpoints.public.domains must keep the domain that is currently listed first, because clients use it. To change the domain, put the new one first and keep the old one. Remove the old one in a later update, after the clients have migrated
+              fieldPath: .spec.endpoints.public
+            - rule: "!has(self.spec.endpoints) || !has(oldSelf.spec.endpoints) || !has(self.spec.endpoints.public) || !has(oldSelf.spec.endpoints.public) || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'endpoints.public.hosts' in oldSelf.status.correctableFields) || (!has(oldSelf.spec.endpoints.public.hosts) || !has(self.spec.endpoints.public.hosts) || oldSelf.spec.endpoints.public.hosts.all(name, !(name in self.spec.endpoints.public.hosts) || oldSelf.spec.endpoints.public.hosts[name][0] in self.spec.endpoints.public.hosts[name]))"
+              message: endpoints.public.hosts must keep the hostname that is currently listed first for each API, because clients use it. To change a hostname, put the new one first and keep the old one. Remove the old one in a later update, after the clients have migrated
+              fieldPath: .spec.endpoints.public
+            - rule: "!has(self.spec.glance) || !has(oldSelf.spec.glance) || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'glance.storage.size' in oldSelf.status.correctableFields) || ([oldSelf.spec.glance.storage.size].all(v, [string(v)].all(a, [self.spec.glance.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+              message: storage.size must not be decreased. Specify the current size or a larger one
+              fieldPath: .spec.glance
+            - rule: "!has(self.spec.glance) || !has(oldSelf.spec.glance) || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'glance.storage.storageClassName' in oldSelf.status.correctableFields) || (has(self.spec.glance.storage.storageClassName) == has(oldSelf.spec.glance.storage.storageClassName) && (!has(self.spec.glance.storage.storageClassName) || self.spec.glance.storage.storageClassName == oldSelf.spec.glance.storage.storageClassName))"
+              message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
+              fieldPath: .spec.glance
+            - rule: "!has(self.spec.nova) || !has(oldSelf.spec.nova) || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'nova.cellName' in oldSelf.status.correctableFields) || (has(self.spec.nova.cellName) == has(oldSelf.spec.nova.cellName) && (!has(self.spec.nova.cellName) || self.spec.nova.cellName == oldSelf.spec.nova.cellName))"
+              message: cellName must not be changed, because the cell is registered under this name in the Nova database. Restore the previous value
+              fieldPath: .spec.nova

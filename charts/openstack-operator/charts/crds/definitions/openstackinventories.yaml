@@ -77,7 +77,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                       message: the name of an OpenStackControlPlane must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                  description: Name of the OpenStackControlPlane in this namespace. Immutable.
+                  description: Name of the OpenStackControlPlane in this namespace. Immutable once the inventory has been applied.
                 flavors:
                   default: []
                   description: Public flavors.
@@ -586,8 +586,6 @@ spec:
                 - controlPlaneRef
               description: Desired state of the OpenStackInventory resource.
               x-kubernetes-validations:
-                - rule: self.controlPlaneRef == oldSelf.controlPlaneRef
-                  message: controlPlaneRef must not be changed, because the accounts would stay valid in the previous cloud. Create another OpenStackInventory
                 - rule: self.accounts.all(account, self.projects.exists(project, project.name == account.project))
                   message: the project of each account must be listed in projects
             status:
@@ -1424,6 +1422,13 @@ spec:
                           - Requested
                           - Held
                         description: Progress of the claim. The work proceeds only in the phase Held.
+                correctableFields:
+                  description: Spec fields that you can still correct, because no data depends on them yet. The API server applies the rules that protect data only to the other fields.
+                  maxItems: 32
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 64
                 machine:
                   type: object
                   properties:
@@ -1655,3 +1660,6 @@ spec:
             - rule: self.metadata.name.size() <= 32 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most 32 characters
               fieldPath: .metadata.name
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'controlPlaneRef' in oldSelf.status.correctableFields) || (has(self.spec.controlPlaneRef) == has(oldSelf.spec.controlPlaneRef) && (!has(self.spec.controlPlaneRef) || self.spec.controlPlaneRef == oldSelf.spec.controlPlaneRef))
+              message: controlPlaneRef must not be changed, because the accounts would stay valid in the previous cloud. Create another OpenStackInventory
+              fieldPath: .spec

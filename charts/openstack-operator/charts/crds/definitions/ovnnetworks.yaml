@@ -484,14 +484,14 @@ spec:
                   properties:
                     size:
                       default: 10Gi
-                      description: Size of the volume. Can be increased but not decreased. Defaults to 10Gi.
+                      description: Size of the volume. Cannot be decreased once the volume may hold data. Defaults to 10Gi.
                       x-kubernetes-validations:
                         - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0)))"
                           message: size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
                     storageClassName:
-                      description: Name of the StorageClass for the volume. Immutable. Defaults to the cluster's default StorageClass.
+                      description: Name of the StorageClass for the volume. Immutable once the volume may hold data. Defaults to the cluster's default StorageClass.
                       type: string
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -500,7 +500,7 @@ spec:
                           message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 enableRaftClustering:
                   default: false
-                  description: Whether to run the OVN databases as Raft clusters. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.
+                  description: Whether to run the OVN databases as Raft clusters. A cluster of 3 replicas stays available if one replica fails. After a member has started, you cannot disable clustering. Defaults to false.
                   type: boolean
                 spread:
                   description: "Pod anti-affinity of the replicas: Required or Preferred. The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required."
@@ -801,16 +801,10 @@ spec:
                   message: northboundDBReplicas and southboundDBReplicas must be 0 or 1 unless enableRaftClustering is true
                 - rule: (!has(self.northboundDBReplicas) || self.northboundDBReplicas in [0, 1, 3, 5]) && (!has(self.southboundDBReplicas) || self.southboundDBReplicas in [0, 1, 3, 5])
                   message: northboundDBReplicas and southboundDBReplicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance
-                - rule: self.enableRaftClustering || !oldSelf.enableRaftClustering
-                  message: enableRaftClustering must remain true, because clustered databases cannot be converted to standalone databases. To run one member, set northboundDBReplicas and southboundDBReplicas to 1
                 - rule: "!has(self.electionTimer) || self.enableRaftClustering"
                   message: electionTimer must not be set unless enableRaftClustering is true
                 - rule: "!has(self.image) || !self.image.matches('(^|/)ovn-nb-db-server(:[^/@]*)?@')"
                   message: image must use a tag instead of a digest, because the operator reuses the tag of the ovn-nb-db-server image to pull the other images of this service. To use digests, set spec.imagePins instead
-                - rule: "[oldSelf.dbStorage.size].all(v, [string(v)].all(a, [self.dbStorage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))))"
-                  message: dbStorage.size must not be decreased. Specify the current size or a larger one
-                - rule: has(self.dbStorage.storageClassName) == has(oldSelf.dbStorage.storageClassName) && (!has(self.dbStorage.storageClassName) || self.dbStorage.storageClassName == oldSelf.dbStorage.storageClassName)
-                  message: dbStorage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
             status:
               type: object
               description: Observed state of the custom resource. Only the operator updates the status.
@@ -1723,6 +1717,13 @@ spec:
                       - name
                       - type
                       - count
+                correctableFields:
+                  description: Spec fields that you can still correct, because no data depends on them yet. The API server applies the rules that protect data only to the other fields.
+                  maxItems: 32
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 64
                 machine:
                   type: object
                   properties:
@@ -1952,3 +1953,12 @@ spec:
             - rule: self.metadata.name.size() <= 32 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most 32 characters
               fieldPath: .metadata.name
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'enableRaftClustering' in oldSelf.status.correctableFields) || (self.spec.enableRaftClustering || !oldSelf.spec.enableRaftClustering)
+              message: enableRaftClustering must remain true, because clustered databases cannot be converted to standalone databases. To run one member, set northboundDBReplicas and southboundDBReplicas to 1
+              fieldPath: .spec
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'dbStorage.size' in oldSelf.status.correctableFields) || ([oldSelf.spec.dbStorage.size].all(v, [string(v)].all(a, [self.spec.dbStorage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))
+              message: dbStorage.size must not be decreased. Specify the current size or a larger one
+              fieldPath: .spec
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'dbStorage.storageClassName' in oldSelf.status.correctableFields) || (has(self.spec.dbStorage.storageClassName) == has(oldSelf.spec.dbStorage.storageClassName) && (!has(self.spec.dbStorage.storageClassName) || self.spec.dbStorage.storageClassName == oldSelf.spec.dbStorage.storageClassName))
+              message: dbStorage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
+              fieldPath: .spec

@@ -472,14 +472,14 @@ spec:
                   properties:
                     size:
                       default: 10Gi
-                      description: Size of the volume. Can be increased but not decreased. Defaults to 10Gi.
+                      description: Size of the volume. Cannot be decreased once the volume may hold data. Defaults to 10Gi.
                       x-kubernetes-validations:
                         - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0)))"
                           message: size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
                     storageClassName:
-                      description: Name of the StorageClass for the volume. Immutable. Defaults to the cluster's default StorageClass.
+                      description: Name of the StorageClass for the volume. Immutable once the volume may hold data. Defaults to the cluster's default StorageClass.
                       type: string
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -488,7 +488,7 @@ spec:
                           message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 clusterEnabled:
                   default: false
-                  description: Whether to run RabbitMQ as a cluster. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.
+                  description: Whether to run RabbitMQ as a cluster. A cluster of 3 replicas stays available if one replica fails. After a member has started, you cannot disable clustering. Defaults to false.
                   type: boolean
                 spread:
                   description: "Pod anti-affinity of the replicas: Required or Preferred. The value Required schedules each Pod on a different node. The value Preferred allows Pods to share a node if there are too few nodes. Defaults to Required."
@@ -588,12 +588,6 @@ spec:
                   message: replicas must be 0 or 1 unless clusterEnabled is true. To run a RabbitMQ cluster, set clusterEnabled to true
                 - rule: "!self.clusterEnabled || !has(self.replicas) || self.replicas in [0, 1, 3, 5]"
                   message: replicas must be 0, 1, 3 or 5 when clusterEnabled is true, because an even number of members does not improve fault tolerance
-                - rule: self.clusterEnabled || !oldSelf.clusterEnabled
-                  message: clusterEnabled must remain true, because a RabbitMQ cluster cannot be converted to a standalone server. To run one member, set replicas to 1
-                - rule: "[oldSelf.storage.size].all(v, [string(v)].all(a, [self.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))))"
-                  message: storage.size must not be decreased. Specify the current size or a larger one
-                - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)
-                  message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
             status:
               type: object
               description: Observed state of the custom resource. Only the operator updates the status.
@@ -1432,6 +1426,13 @@ spec:
                   description: Identifier that changes when a RabbitMQ volume is replaced. The operator then recreates the RabbitMQ users of the OpenStack services.
                   type: string
                   maxLength: 64
+                correctableFields:
+                  description: Spec fields that you can still correct, because no data depends on them yet. The API server applies the rules that protect data only to the other fields.
+                  maxItems: 32
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 64
                 replicas:
                   type: integer
                   format: int32
@@ -1669,3 +1670,12 @@ spec:
             - rule: self.metadata.name.size() <= 32 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most 32 characters
               fieldPath: .metadata.name
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'clusterEnabled' in oldSelf.status.correctableFields) || (self.spec.clusterEnabled || !oldSelf.spec.clusterEnabled)
+              message: clusterEnabled must remain true, because a RabbitMQ cluster cannot be converted to a standalone server. To run one member, set replicas to 1
+              fieldPath: .spec
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'storage.size' in oldSelf.status.correctableFields) || ([oldSelf.spec.storage.size].all(v, [string(v)].all(a, [self.spec.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))
+              message: storage.size must not be decreased. Specify the current size or a larger one
+              fieldPath: .spec
+            - rule: (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'storage.storageClassName' in oldSelf.status.correctableFields) || (has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))
+              message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
+              fieldPath: .spec

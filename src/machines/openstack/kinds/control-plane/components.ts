@@ -31,10 +31,11 @@ import { sectionOf, type ComponentSection, type ControlPlaneSpec } from './spec.
 import { defineTlsMigration, type TlsMigration } from './tls-migration.ts';
 import { defineControlPlaneUpgrade, type ControlPlaneUpgrade } from './upgrade.ts';
 import { brokerNotifications, serviceNotifications, usesOwnBroker } from './notifications.ts';
+import { hasNeverStarted, isNewComponent } from './corrections.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
 
-/** The components that are not OpenStack services. They keep the release that they were created with. */
+/** The components that are not OpenStack services. They keep the release with which they first started. */
 export const infrastructureComponents: readonly ComponentSection[] = [
   { kind: mariadb, section: 'mariadb', id: 'mariadb' },
   { kind: rabbitmq, section: 'rabbitmq', id: 'rabbitmq' },
@@ -64,11 +65,13 @@ export function getComponent<T extends KubeObject>(
  * last finished upgrade, so that a revert of the manifest rolls an unfinished upgrade back. If that record is lost with
  * the status, the services that the upgrade has not reached still have the release.
  */
-function targetRelease(scope: Scope, services: readonly OpenStackServiceKind[]): string {
+export function targetRelease(scope: Scope, services: readonly OpenStackServiceKind[]): string {
   const { release, image } = sectionOf(scope.cr.spec, 'keystone') ?? {};
+  const isUndecided = hasNeverStarted(getComponent(scope, mariadb, 'mariadb'));
   return (
     scope.cr.spec.release ??
     release ??
+    (isUndecided ? releaseForNewResources(scope) : undefined) ??
     (image === undefined ? (scope.checkpoint.release ?? listFollowingReleases(scope, services)[0]) : undefined) ??
     currentComponentRelease(scope, { kind: keystone, id: 'keystone' }) ??
     currentComponentRelease(scope, { kind: mariadb, id: 'mariadb' }) ??
@@ -86,6 +89,7 @@ export function haRolloutFor(services: readonly OpenStackServiceKind[]): HaRollo
       const section = sections.get(kind);
       return section && getComponent(scope, section.kind, section.id);
     },
+    (scope, kind) => isNewComponent(scope as Scope, sections.get(kind)!),
   );
 }
 
@@ -276,6 +280,7 @@ function releaseFields(
     };
   if (isOpenStackService(kind))
     return { release: upgrade.findWait(scope, kind.type.kind)?.currentRelease ?? targetRelease(scope, services) };
+  if (hasNeverStarted(live)) return { release: targetRelease(scope, services) };
   // The section's own `release` overrides this value. Removing it must withdraw an upgrade that could resume later.
   return release === undefined ? {} : { release: findReleaseBeforeStuckUpgrade(live) ?? release };
 }

@@ -80,6 +80,7 @@ function haSpecOverrides(component: string, configured: object, specs: Record<st
     haRolloutOrder([nova]),
     (kind) => kind.toLowerCase(),
     (_, name) => specs[name] && { apiVersion: '', kind: name, metadata: { name }, spec: specs[name] },
+    () => false,
   );
   return specOverrides(createRenderContext({ spec: { availability: 'HA' } }), component, configured);
 }

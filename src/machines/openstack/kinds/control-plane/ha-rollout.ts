@@ -1,6 +1,6 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import type { KubeObject } from '../../../../kube/object.ts';
-import type { ManagedResource } from '../../../engine/managed-resource.ts';
+import type { ActionGate, ManagedResource } from '../../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../../engine/render-context.ts';
 import type { StoredResource } from '../../../engine/status/stored-status.ts';
 import { isSettled } from '../../../engine/status/dependencies.ts';
@@ -169,6 +169,11 @@ export interface HaRollout {
   readonly findCheckResult: (scope: Scope) => 'running' | 'failed' | undefined;
   /** Makes a resource of the first step report why the conversion has not started. Its actions are not affected. */
   readonly withStartCheck: <Spec extends AvailabilitySpec>(resource: ManagedResource<Spec>) => ManagedResource<Spec>;
+  /**
+   * Delays the first creation of the clusters until the nodes can run all members. A member that starts alone would
+   * prevent the return to Single.
+   */
+  readonly creationGate: ActionGate<AvailabilitySpec>;
   /** Returns the fields that a highly available control plane adds to the spec of one component. */
   readonly specOverrides: (scope: Scope, kind: string, configured: object) => object;
 }
@@ -189,6 +194,7 @@ export function defineHaRollout(
   order: HaRolloutOrder,
   getComponentId: (kind: string) => string,
   getLiveComponent: (scope: Scope, kind: string) => KubeObject | undefined,
+  isNewComponent: (scope: Scope, kind: string) => boolean,
 ): HaRollout {
   const kinds = Object.keys(order);
   /** Returns true if the component exists and does not run in HA mode. */
@@ -211,6 +217,11 @@ export function defineHaRollout(
     const check = checkClusterScheduling(scope, Object.fromEntries(pending));
     return { ...check, mustWait: isRevertible || check.wait !== undefined };
   });
+  const checkCreation = cachedPerContext((scope: Scope) =>
+    scope.cr.spec.availability === 'HA' && Object.keys(clusterSections).every((kind) => isNewComponent(scope, kind))
+      ? checkClusterScheduling(scope, order)
+      : undefined,
+  );
   const ifHa = (guard: (scope: Scope) => boolean) => (scope: Scope) =>
     scope.cr.spec.availability === 'HA' && checkStart(scope)?.mustWait !== true && guard(scope);
   const hasSwitched = (kind: string) =>
@@ -260,12 +271,20 @@ export function defineHaRollout(
     },
     withStartCheck: (resource) =>
       withReport(resource, (scope, { health }) => {
-        const { mustWait = false, wait, watches = [] } = checkStart(scope) ?? {};
+        const { mustWait = false, wait, watches = checkCreation(scope)?.watches ?? [] } = checkStart(scope) ?? {};
         if (!mustWait || health !== 'ready') return { watches };
         const message = 'The conversion to high availability is starting';
         const starting = { health: 'progressing', reason: 'Waiting', message, requeueAt: scope.now + 100 } as const;
         return { watches, ...(wait ?? starting), involvedObject: { kind: scope.kind, name: scope.name } };
       }),
+    creationGate: {
+      name: 'cluster-scheduling',
+      until: ({ scope, action }) => {
+        const wait =
+          action.verb === 'create' && action.type.kind in clusterSections ? checkCreation(scope)?.wait : undefined;
+        return wait && { ...wait, involvedObject: { kind: scope.kind, name: scope.name } };
+      },
+    },
     specOverrides: (scope, kind, configured) => {
       if (scope.cr.spec.availability !== 'HA') return {};
       if (checkStart(scope)?.mustWait === true && !(kind in clusterSections)) return {};

@@ -20,7 +20,7 @@ import { extraConfigConditionType } from '../../service/config-check.ts';
 import { housekeepingConditionType } from '../../service/housekeeping.ts';
 import { identityCatalogType, keystoneAdminPasswordRef, type KeystoneSpec } from '../../clients/identity.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../service/service-descriptor.ts';
-import { immutableRegionRule, keystone } from '../keystone/index.ts';
+import { keystone } from '../keystone/index.ts';
 import { mariadb } from '../mariadb/index.ts';
 import { nova } from '../nova/index.ts';
 import { networkNodes } from '../ovn/capabilities.ts';
@@ -34,8 +34,10 @@ import {
   defineComponents,
   getComponent,
   haRolloutFor,
+  infrastructureComponents,
   listComponentSections,
   oldestRelease,
+  targetRelease,
   tlsWorkflowsFor,
   upgradeFor,
 } from './components.ts';
@@ -52,6 +54,7 @@ import { extraConfigSecureConditionType } from '../../config/insecure-options.ts
 import { defineKindWithOverrides, overridesConditionType } from '../../../resources/pods/override-check.ts';
 import { controlPlaneOverrides } from './override-targets.ts';
 import { optionalTextField } from '../../../resources/field-validation.ts';
+import { defineCorrections, listKeptReleases } from './corrections.ts';
 
 type Spec = ControlPlaneSpec;
 
@@ -141,6 +144,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
   const tls = tlsWorkflowsFor(services, apis);
   const components = defineComponents(services, apis, haRollout, tls, upgrade);
   const change = defineChange(components, haRollout, upgrade);
+  const corrections = defineCorrections(sections, components);
   const monitor = defineMonitorStatus(monitorResources(services), components);
   const inPhase = (phase: ReturnType<typeof phaseOf>) =>
     change.resources.filter(({ id }) =>
@@ -183,7 +187,6 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
       ],
       objectRules: [remainHighlyAvailableRule],
       rules: [
-        immutableRegionRule,
         ...controlPlaneValidationRules,
         ...cephValidationRules(services),
         ...optionalNames.map(optionalApiHostnameRule),
@@ -237,9 +240,15 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
           resources: [...publicEndpointResources(apis), ...backendTlsResources(apis)],
         },
       },
+      gates: [haRollout.creationGate],
+      protectedFields: corrections.protectedFields,
       allowFrom: monitorIngressRules,
       ...defineCapabilities(components, apis),
-      problems: (scope) => [...monitor.problems(scope), ...warnAboutMissingChassis(scope)],
+      problems: (scope) => [
+        ...monitor.problems(scope),
+        ...warnAboutMissingChassis(scope),
+        ...listKeptReleases(scope, infrastructureComponents, targetRelease(scope, services)),
+      ],
       conditions: (scope) => [
         ...copyCondition(getComponent(scope, nova, 'nova'), 'ComputesAvailable'),
         ...copyCondition(getComponent(scope, nova, 'nova'), 'NodesDrainable'),
@@ -277,6 +286,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         ),
         ...buildChecksStatus(scope),
         ...upgrade.status(scope),
+        ...corrections.status(scope),
         availability: haRollout.acceptedAvailability(scope),
       }),
     },

@@ -224,22 +224,28 @@ export function publicEndpointsSchema(services: readonly OpenStackServiceKind[])
           message:
             'each API must have a hostname. Set endpoints.public.domains, or list every API in endpoints.public.hosts. If you use only Services, you can set endpoints.public.service.address instead',
         },
-        {
-          rule: '!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains',
-          message:
-            'endpoints.public.domains must keep the domain that is currently listed first, because clients use it. To change the domain, put the new one first and keep the old one. Remove the old one in a later update, after the clients have migrated',
-        },
-        {
-          rule: '!has(oldSelf.hosts) || !has(self.hosts) || oldSelf.hosts.all(name, !(name in self.hosts) || oldSelf.hosts[name][0] in self.hosts[name])',
-          message:
-            'endpoints.public.hosts must keep the hostname that is currently listed first for each API, because clients use it. To change a hostname, put the new one first and keep the old one. Remove the old one in a later update, after the clients have migrated',
-        },
       ),
     )
     .describe(
       'External access to the OpenStack APIs through a Gateway, Ingresses or Services. If omitted, the APIs are reachable only inside the cluster.',
     );
 }
+
+/** The names that clients have stored. */
+export const publicNameFields = [
+  {
+    path: 'endpoints.public.domains',
+    rule: '!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains',
+    message:
+      'endpoints.public.domains must keep the domain that is currently listed first, because clients use it. To change the domain, put the new one first and keep the old one. Remove the old one in a later update, after the clients have migrated',
+  },
+  {
+    path: 'endpoints.public.hosts',
+    rule: '!has(oldSelf.hosts) || !has(self.hosts) || oldSelf.hosts.all(name, !(name in self.hosts) || oldSelf.hosts[name][0] in self.hosts[name])',
+    message:
+      'endpoints.public.hosts must keep the hostname that is currently listed first for each API, because clients use it. To change a hostname, put the new one first and keep the old one. Remove the old one in a later update, after the clients have migrated',
+  },
+].map((field) => ({ ...field, within: 'endpoints.public' }));
 
 /** Returns a CEL rule for the control plane spec: if the optional service is enabled, it must have a hostname. */
 export function optionalApiHostnameRule(name: string): CelValidationRule {

@@ -93,7 +93,7 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
     .enum(['Single', 'HA'])
     .optional()
     .describe(
-      `Whether the control plane is highly available. The value Single runs 1 replica of each component. ${describeHaReplicas(services)} To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot return to Single after status.availability has become HA. Defaults to Single.`,
+      `Whether the control plane is highly available. The value Single runs 1 replica of each component. ${describeHaReplicas(services)} To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot return to Single after a cluster has started. Defaults to Single.`,
     ),
   networkBackend: z
     .enum(['ovn'])
@@ -194,7 +194,7 @@ const describeFieldsWithoutDefault = (kind: KindDefinition) => ({
   deletionPolicy:
     'Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.',
   release:
-    'OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.',
+    'OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.',
   replicas: describeReplicasField(kind),
   northboundDBReplicas: describeOvnReplicas('northbound'),
   southboundDBReplicas: describeOvnReplicas('southbound'),

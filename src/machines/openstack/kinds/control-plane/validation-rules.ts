@@ -2,6 +2,7 @@ import type { CelValidationRule } from '../../../engine/kind.ts';
 import type { OpenStackServiceKind } from '../../service/service-descriptor.ts';
 import { hasNoGaleraOptions } from '../mariadb/tuning.ts';
 import { nodeGroupValidationRules } from './node-groups.ts';
+import { isCorrectableExpression } from '../../../engine/protected-field.ts';
 
 /** Returns a CEL expression that is true if the field is absent or meets the condition. */
 const absentOr = (field: string, condition: string): string => `(!has(${field}) || ${field} ${condition})`;
@@ -9,9 +10,9 @@ const isHighlyAvailable = (root: string): string => `(has(${root}.availability) 
 const clusterReplicaFields = ['mariadb', 'rabbitmq'].map((name) => `self.${name}.replicas`);
 const ovnReplicaFields = ['north', 'south'].map((name) => `self.ovnNetwork.${name}boundDBReplicas`);
 
-/** Allows a return to Single only until the operator has started the conversion to high availability. */
+/** Allows a return to Single until the conversion to high availability, or a member of a new cluster, has started. */
 export const remainHighlyAvailableRule: CelValidationRule = {
-  rule: `${isHighlyAvailable('self.spec')} || !${isHighlyAvailable('oldSelf.spec')} || (has(oldSelf.status) && has(oldSelf.status.availability) && oldSelf.status.availability == 'Single')`,
+  rule: `${isHighlyAvailable('self.spec')} || !${isHighlyAvailable('oldSelf.spec')} || (has(oldSelf.status) && has(oldSelf.status.availability) && oldSelf.status.availability == 'Single') || ${isCorrectableExpression('availability')}`,
   message:
     'availability must remain HA, because the MariaDB, RabbitMQ and OVN clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas',
 };

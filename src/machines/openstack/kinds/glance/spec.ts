@@ -4,7 +4,7 @@ import * as z from 'zod';
 import type { CelValidationRule } from '../../../engine/kind.ts';
 import { s3Field } from '../../backup/spec.ts';
 import { cephClusterField, cephPoolField, cephUserFields, cephWithRbdRule } from '../../ceph/spec.ts';
-import { storageField, storageRules } from '../../config/spec-fields.ts';
+import { storageField } from '../../config/spec-fields.ts';
 import type { ServiceSpec } from '../../service/service-spec.ts';
 import { patternStringField } from '../../../resources/field-validation.ts';
 
@@ -86,7 +86,6 @@ export const glanceRules: readonly CelValidationRule[] = [
     message:
       'replicas must be 0 or 1, because only one Glance Pod can write to the image volume. To run more replicas, set rbd or s3 without keepFileStore',
   },
-  ...storageRules,
 ];
 
 export function usesFileStore({ rbd, s3 }: GlanceSpec): boolean {

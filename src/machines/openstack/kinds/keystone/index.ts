@@ -51,6 +51,8 @@ import { withLogLevels } from './log-levels.ts';
 import { cacheConfigSection } from '../../clients/cache.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
 import { patches } from './patches.ts';
+import { databaseGuard } from '../../database/first-use.ts';
+import { immutableField } from '../../../engine/protected-field.ts';
 
 /**
  * Defaults for the `[token]` section: how long a token is valid, and how long services can still fetch it after it
@@ -58,12 +60,10 @@ import { patches } from './patches.ts';
  */
 const defaultTokenLifetimeSeconds = { expiration: 86_400, allow_expired_window: 172_800 };
 
-/** CEL validation rule that rejects a change of `spec.region`. */
-export const immutableRegionRule = {
-  rule: 'self.region == oldSelf.region',
-  message:
-    'region must not be changed, because the Keystone catalog already lists the service endpoints under the current region name. Restore the previous value',
-};
+export const regionField = immutableField(
+  'region',
+  'region must not be changed, because the Keystone catalog already lists the service endpoints under the current region name. Restore the previous value',
+);
 
 const fields = {
   region: patternStringField(
@@ -72,7 +72,9 @@ const fields = {
     'region must contain only letters, digits, underscores, dots and hyphens, and must start and end with a letter or digit, such as RegionOne',
   )
     .default('RegionOne')
-    .describe('OpenStack region in which the service endpoints are registered. Immutable. Defaults to RegionOne.'),
+    .describe(
+      'OpenStack region in which the service endpoints are registered. Immutable once Keystone has its catalog. Defaults to RegionOne.',
+    ),
   adminPasswordSecretName: secretNameField()
     .optional()
     .describe(
@@ -112,6 +114,7 @@ export const keystone = defineOpenStackService({
   uid: keystoneUid,
   catalog: { type: identityCatalogType, path: '/v3' },
   fields,
+  dataGuards: [databaseGuard('bootstrap', regionField)],
   crd: {
     status: {
       dataID: optionalTextField(
@@ -119,7 +122,7 @@ export const keystone = defineOpenStackService({
         'Identifier of the Keystone database. The identifier changes when the database is replaced. The operator then registers the users and endpoints of the other OpenStack services in Keystone again.',
       ),
     },
-    rules: [immutableRegionRule, ...oidcRules],
+    rules: oidcRules,
     extraConfigRules: [
       extraConfigRule(
         "!(self.key in ['expiration', 'allow_expired_window'] && self.section.matches('(?i)^token$')) || has(self.value) && self.value.matches('^[0-9]{1,7}$')",

@@ -32,6 +32,7 @@ import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
 import { selectByCode, type Failure } from '../../../resources/pods/result.ts';
 import type { Blocker } from '../../../engine/gate.ts';
 import { withReport, withVariant, withPrecondition } from '../../../resources/refinement.ts';
+import type { ProtectedField } from '../../../engine/protected-field.ts';
 
 interface ExternalSpec extends ImageSpec, PodScheduling {
   readonly external?: ExternalServer | undefined;
@@ -43,13 +44,16 @@ export const isExternal = (spec: Pick<ExternalSpec, 'external'>): boolean => spe
 
 const serverFields = ['spread', 'extraConfig', 'storage.storageClassName'];
 
+export const externalField: ProtectedField = {
+  path: 'external',
+  rule: 'has(self.external) == has(oldSelf.external)',
+  message:
+    'external must not be added or removed, because the operator does not move the databases. To move them, see the page "Use an external database" in the documentation',
+  allows: (before, after) => before === after,
+};
+
 /** The control plane omits a rule that mentions `galeraEnabled`, and has its own rule for that field. */
 export const externalServerRules: readonly CelValidationRule[] = [
-  {
-    rule: 'has(self.external) == has(oldSelf.external)',
-    message:
-      'external must not be added or removed, because the operator does not move the databases. To move them, see the page "Use an external database" in the documentation',
-  },
   { rule: '!has(self.external) || !self.galeraEnabled', message: 'galeraEnabled must be false if external is set' },
   {
     rule: `!has(self.external) || ((!has(self.replicas) || self.replicas == 1) && string(self.storage.size) == '10Gi' && ${serverFields.map((field) => `!has(self.${field})`).join(' && ')})`,

@@ -40,6 +40,7 @@ import {
   clusterableServerFields,
   clusterableServerRules,
   clusteringField,
+  protectServer,
   type ServerContainer,
 } from '../../clustering/clusterable-server.ts';
 import { iniTemplate } from '../../config/secret-encodings.ts';
@@ -49,6 +50,7 @@ import { scratchSizeField } from '../../../resources/pods/scratch-volumes.ts';
 import { externalServerField } from '../../clients/external-server.ts';
 import {
   defineExternalServer,
+  externalField,
   externalServerFiles,
   externalServerRules,
   externalServerSecrets,
@@ -59,6 +61,7 @@ import { defineKindWithOverrides } from '../../../resources/pods/override-check.
 import { withEffectiveResources } from '../../../resources/pods/overrides.ts';
 import { usesIPv6, wildcardAddress } from '../../../resources/network/ip-family.ts';
 import { optionalTextField } from '../../../resources/field-validation.ts';
+import { withDataGuards, type DataGuard } from '../../../resources/data/data-guard.ts';
 
 const checkVersionScript = asset(import.meta.url, 'scripts/check_version.sh');
 const startScript = asset(import.meta.url, 'scripts/start.sh');
@@ -103,6 +106,12 @@ const checked = withImageCheck(
 
 const externalServer = defineExternalServer(checked.config);
 
+const dataGuard: DataGuard<Spec> = {
+  writers: ['server'],
+  fields: [...protectServer('galeraEnabled', 'a Galera cluster'), externalField],
+  usesExistingStore: ({ cr }) => isExternal(cr.spec),
+};
+
 /**
  * The MariaDB kind: a standalone server with one volume, a Galera cluster, or an external server. It hosts the databases
  * of all OpenStack services.
@@ -139,7 +148,7 @@ export const mariadb = defineKindWithOverrides(
       },
     ],
   },
-  {
+  withDataGuards<Spec>([dataGuard], {
     version: 1,
     podDefaults: ({ cr }) => (cr.spec.galeraEnabled ? { sysctls: tcpKeepaliveSysctls } : {}),
     scaleTarget: 'server',
@@ -221,7 +230,7 @@ export const mariadb = defineKindWithOverrides(
         lastBackupTime: lastBackupEntry.read(scope.checkpoint),
       }),
     }),
-  },
+  }),
 );
 
 /**

@@ -40,13 +40,14 @@ import { migrationCARollovers, migrationSecrets } from './migration-credentials.
 import { novaOptionReaders } from './option-readers.ts';
 import { novaRestrictedOptions } from './restricted-options.ts';
 import { directSnapshotsConditions } from './snapshots.ts';
-import { novaFields, novaStatusFields, novaValidationRules } from './spec.ts';
+import { novaFields, novaStatusFields, cellNameField, novaValidationRules } from './spec.ts';
 import { novaSteps } from './steps.ts';
 import { novaCeph, novaUid } from './storage.ts';
 import { checkPreviousUpgradeFinished, hasRunLaterRelease, novaUpgradeOrder } from './upgrade.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
 import { getCellUuid } from './host-jobs.ts';
 import { patches } from './patches.ts';
+import { databaseGuard } from '../../database/first-use.ts';
 
 /** The Nova kind. Nova is the OpenStack Compute service, which schedules instances and runs them on compute nodes. */
 export const nova = defineOpenStackService({
@@ -56,6 +57,7 @@ export const nova = defineOpenStackService({
   uid: novaUid,
   catalog: { type: 'compute', roles: ['admin', 'service'], path: '/v2.1' },
   fields: novaFields,
+  dataGuards: [databaseGuard('cell-setup', cellNameField)],
   crd: {
     status: { ...novaStatusFields, ...instanceUserStatusFields },
     columns: [{ name: 'Compute-Nodes', jsonPath: '.status.computes' }],

@@ -11,6 +11,7 @@ import { novaNodeGroupsField } from './node-groups.ts';
 import { storageFields, storageRules } from './storage.ts';
 import { vendorDataField } from './vendor-data.ts';
 import { nodesStatusField } from '../../nodes/nodes-status-field.ts';
+import { immutableField } from '../../../engine/protected-field.ts';
 
 export type NovaSpec = ServiceSpec<typeof novaFields>;
 
@@ -28,7 +29,7 @@ export const novaFields = {
     ),
   cellName: labelNameField(32, 'cellName', 'cell1')
     .default('cell1')
-    .describe('Name of the Nova cell. Immutable. Defaults to cell1.'),
+    .describe('Name of the Nova cell. Immutable once the cell is registered. Defaults to cell1.'),
   computeReplicas: z
     .int()
     .min(0)
@@ -51,12 +52,12 @@ export const novaStatusFields = {
   nodes: nodesStatusField,
 };
 
+export const cellNameField = immutableField(
+  'cellName',
+  'cellName must not be changed, because the cell is registered under this name in the Nova database. Restore the previous value',
+);
+
 export const novaValidationRules: readonly CelValidationRule[] = [
-  {
-    rule: 'self.cellName == oldSelf.cellName',
-    message:
-      'cellName must not be changed, because the cell is registered under this name in the Nova database. Restore the previous value',
-  },
   {
     rule: "self.cellName != 'cell0'",
     message:

@@ -19,7 +19,7 @@ import { defineNodeRollout } from '../../nodes/rollout-workflow.ts';
 import { listOvnCapabilities, predictOvnCapabilities } from './capabilities.ts';
 import { defineGatewayRollout } from './gateway-rollout.ts';
 import { gatewayConditions, listUnusableChassis, openVSwitchAgent } from './node-network.ts';
-import { ovnNetworkValidationRules, ovnNetworkSpecSchema as spec } from './spec.ts';
+import { ovnNetworkValidationRules, ovnProtectedFields, ovnNetworkSpecSchema as spec } from './spec.ts';
 import { addUpgradePathCheck } from './upgrade-path.ts';
 import { inactivityProbeMs } from './tuning.ts';
 import { ingressNetworkPolicy } from '../../../resources/network/network-policy.ts';
@@ -47,6 +47,7 @@ import { defineKindWithOverrides } from '../../../resources/pods/override-check.
 import { urlHost, wildcardAddress } from '../../../resources/network/ip-family.ts';
 import { optionalTextField } from '../../../resources/field-validation.ts';
 import { listOvnProblems } from './node-problems.ts';
+import { withDataGuards } from '../../../resources/data/data-guard.ts';
 
 const startStandaloneScript = asset(import.meta.url, 'scripts/start_standalone_db.sh');
 const northdReadinessScript = asset(import.meta.url, 'scripts/northd_readiness_probe.sh');
@@ -258,7 +259,7 @@ export const ovnNetwork = defineKindWithOverrides(
     columns: [{ name: 'Northbound-DB', jsonPath: '.status.northboundDBEndpoint', priority: 1 }],
     rules: ovnNetworkValidationRules,
   },
-  {
+  withDataGuards<Spec>([{ writers: ['nb-db', 'sb-db'], followers: ['northd'], fields: ovnProtectedFields }], {
     version: 1,
     // Allow Nova to reach the southbound database, because its fake-driver compute hosts register there as OVN chassis.
     allowFrom: {
@@ -290,7 +291,7 @@ export const ovnNetwork = defineKindWithOverrides(
       ...optionalField('dataID', scope.checkpoint.volumes[`${northboundDb.id}-data`]),
       nodes: toNodesStatus(countReadyNodes(scope, ovnController(), listUnusableChassis(scope))),
     }),
-  },
+  }),
 );
 
 function optionalField(name: string, value: string | undefined): Record<string, string> {

@@ -11,12 +11,13 @@ import {
   releaseMatchesImageRules,
   spreadField,
   storageField,
-  storageRulesFor,
+  protectStorage,
 } from '../../config/spec-fields.ts';
 import { networkPolicyField } from '../../../resources/network/network-policy.ts';
 import { imageTagRequiredRules } from '../../pods/images.ts';
 import { ovnNodeGroupsField, requiredMtuField } from './node-network.ts';
 import { ovnTuningFields } from './tuning.ts';
+import { irreversibleFlag, type ProtectedField } from '../../../engine/protected-field.ts';
 
 const databaseReplicasField = (databaseName: string) =>
   z
@@ -47,7 +48,7 @@ export const ovnNetworkSpecSchema = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'Whether to run the OVN databases as Raft clusters. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.',
+      'Whether to run the OVN databases as Raft clusters. A cluster of 3 replicas stays available if one replica fails. After a member has started, you cannot disable clustering. Defaults to false.',
     ),
   spread: spreadField,
   ...ovnTuningFields,
@@ -79,14 +80,16 @@ export const ovnNetworkValidationRules: readonly CelValidationRule[] = [
       'northboundDBReplicas and southboundDBReplicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance',
   },
   {
-    rule: 'self.enableRaftClustering || !oldSelf.enableRaftClustering',
-    message:
-      'enableRaftClustering must remain true, because clustered databases cannot be converted to standalone databases. To run one member, set northboundDBReplicas and southboundDBReplicas to 1',
-  },
-  {
     rule: '!has(self.electionTimer) || self.enableRaftClustering',
     message: 'electionTimer must not be set unless enableRaftClustering is true',
   },
   ...imageTagRequiredRules('ovn-nb-db-server'),
-  ...storageRulesFor('dbStorage'),
+];
+
+export const ovnProtectedFields: readonly ProtectedField[] = [
+  irreversibleFlag(
+    'enableRaftClustering',
+    'enableRaftClustering must remain true, because clustered databases cannot be converted to standalone databases. To run one member, set northboundDBReplicas and southboundDBReplicas to 1',
+  ),
+  ...protectStorage('dbStorage'),
 ];

@@ -40,6 +40,7 @@ import {
   clusterableServerFields,
   clusterableServerRules,
   clusteringField,
+  protectServer,
   type ServerContainer,
 } from '../../clustering/clusterable-server.ts';
 import { withImageCheck } from '../../../resources/workloads/image-check.ts';
@@ -49,6 +50,7 @@ import { brokerNotificationsField, notificationSecrets, notificationsJob } from 
 import { defineKindWithOverrides } from '../../../resources/pods/override-check.ts';
 import { usesIPv6 } from '../../../resources/network/ip-family.ts';
 import { optionalTextField } from '../../../resources/field-validation.ts';
+import { withDataGuards } from '../../../resources/data/data-guard.ts';
 
 const livenessProbeScript = asset(import.meta.url, 'scripts/liveness_probe.sh');
 const readinessProbeScript = asset(import.meta.url, 'scripts/readiness_probe.sh');
@@ -88,6 +90,8 @@ const checked = withImageCheck(
   configSecret<Spec>({ id: 'config', files: renderConfigFiles }),
 );
 
+const protectedFields = protectServer('clusterEnabled', 'a RabbitMQ cluster');
+
 /**
  * The RabbitMQ kind: a standalone broker with one volume, or a cluster. The Nova and Neutron services use it for RPC.
  */
@@ -106,7 +110,7 @@ export const rabbitmq = defineKindWithOverrides(
     }),
     rules: clusterableServerRules('clusterEnabled', 'a RabbitMQ cluster'),
   },
-  {
+  withDataGuards<Spec>([{ writers: ['server'], fields: protectedFields }], {
     version: 1,
     scaleTarget: 'server',
     checkpointSecret: 'credentials',
@@ -174,7 +178,7 @@ export const rabbitmq = defineKindWithOverrides(
       },
     },
     status: dataIDStatus,
-  },
+  }),
 );
 
 function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
