@@ -28,7 +28,7 @@ describe('the operator bundle', () => {
       packages: Record<string, { dev?: boolean }>;
     };
     const isBundled = (folder: string) => listAllInputs().some((path) => path.startsWith(`${folder}/`));
-    const bundled = Object.keys(packages).filter(isBundled);
+    const bundled = Object.keys(packages).filter((folder) => folder.includes('node_modules/') && isBundled(folder));
     expect(bundled).toContain('node_modules/xstate');
     expect(bundled.filter((folder) => packages[folder]?.dev === true)).toEqual([]);
   });

@@ -23,7 +23,7 @@ const imports: Readonly<Record<string, string>> = {
   web: 'kube engine runtime diagnosis markup diagram plan manifests',
   cli: 'kube engine resources openstack runtime diagnosis diagram plan manifests',
   quickstart: 'kube engine openstack machines runtime codegen diagnosis manifests cli',
-  playground: 'kube engine openstack runtime diagnosis markup diagram sandbox plan web manifests',
+  playground: 'kube engine openstack diagnosis markup diagram sandbox plan web manifests',
   library: 'kube engine resources effects runtime codegen plan web cli manifests',
   testing: 'kube engine resources effects runtime diagnosis markup diagram sandbox plan web manifests',
   'index.ts': 'kube engine resources runtime codegen library',
@@ -67,6 +67,8 @@ export function explainForbiddenImport(from: string, to: string): string | undef
   if (source.part === 'cli' && target.folder === 'kinds') return 'cli must not import a single kind';
   // The `plan` command and the quickstart parse the flags of the operator.
   if (['cli', 'quickstart'].includes(source.part) && to === 'entry/flags.ts') return undefined;
+  // The quickstart and the workbench start other programs of the project.
+  if (['quickstart', 'playground'].includes(source.part) && to === 'entry/distribution.ts') return undefined;
   if (source.part !== target.part)
     return imports[source.part]?.split(' ').includes(target.part) === true
       ? undefined

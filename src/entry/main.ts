@@ -1,7 +1,7 @@
 /** The entry point of the command `openstack-operator`. Each subcommand is a program that parses its own flags. */
 import { pathToFileURL } from 'node:url';
 import { Command } from 'commander';
-import { distribution, projectRoot } from '../runtime/distribution.ts';
+import { distribution, projectRoot } from './distribution.ts';
 import { version } from '../runtime/version.ts';
 
 const program = new Command('openstack-operator')

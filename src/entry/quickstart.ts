@@ -4,7 +4,7 @@ import { parseDurationMs, yesOption } from '../tools/cli/command.ts';
 import { addFlags, parseNamespace, reportFatalError } from './flags.ts';
 import { HttpKubeClient } from '../runtime/client/client.ts';
 import { loadKubeConfig } from '../runtime/client/kubeconfig.ts';
-import { distribution } from '../runtime/distribution.ts';
+import { distribution } from './distribution.ts';
 import { systemClock as clock } from '../runtime/system.ts';
 import { deployCloud, type DeployFlags } from '../tools/quickstart/deploy.ts';
 import { fieldManager } from '../tools/quickstart/installation.ts';

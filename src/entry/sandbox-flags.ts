@@ -1,6 +1,6 @@
 /** Defines the command-line flags of the sandbox, which runs the operator against a simulated cluster. */
 import { Command, Option } from 'commander';
-import { distribution } from '../runtime/distribution.ts';
+import { distribution } from './distribution.ts';
 import { integerParser } from '../runtime/flag-parsers.ts';
 import { addFlags, operatorFlagGroups, type FlagGroups, type OperatorConfigFlags } from './flags.ts';
 

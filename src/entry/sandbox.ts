@@ -7,7 +7,7 @@ import { expandKustomizations } from '../tools/manifests/kustomization.ts';
 import { faultDescriptions } from '../tools/sandbox/faults/fault-spec.ts';
 import { createWorkbench } from '../tools/playground/workbench.ts';
 import { exportPluginPath } from '../tools/quickstart/shell.ts';
-import { projectFile } from '../runtime/distribution.ts';
+import { projectFile } from './distribution.ts';
 import { tuneForShortRun } from '../runtime/system.ts';
 import { runSandbox } from '../testing/run-sandbox.ts';
 

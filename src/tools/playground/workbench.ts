@@ -21,7 +21,7 @@ import { abortOnDisconnect } from '../web/preview.ts';
 import type { WebUiExtension } from '../web/web.ts';
 import { manager, writeManifest, type EditedResource } from './manifest.ts';
 import { deploySite, NodeDrainer, site } from './nodes.ts';
-import { distribution } from '../../runtime/distribution.ts';
+import { distribution } from '../../entry/distribution.ts';
 import { controlPlaneKind, findControlPlane, path, renderWorkbench, skipMinutes, type Workbench } from './page.ts';
 import { findUpgradeApproval, listOperations } from './scenarios.ts';
 

@@ -13,7 +13,7 @@ import { sleep } from '../../kube/clock.ts';
 import { ignoreApiError } from '../../kube/errors.ts';
 import { Builtin } from '../../kube/object.ts';
 import { kinds } from '../../machines/index.ts';
-import { distribution, projectFile } from '../../runtime/distribution.ts';
+import { distribution, projectFile } from '../../entry/distribution.ts';
 import { systemClock as clock } from '../../runtime/system.ts';
 import { UsageError } from '../../runtime/usage-error.ts';
 import {

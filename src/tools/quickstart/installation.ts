@@ -16,7 +16,7 @@ import { Builtin, refOf, type KubeObject, type ResourceType } from '../../kube/o
 import { sanitizeForTerminal } from '../../kube/sanitize.ts';
 import { kinds } from '../../machines/index.ts';
 import { ENABLED_LABEL } from '../../machines/openstack/operator.ts';
-import { projectFile } from '../../runtime/distribution.ts';
+import { projectFile } from '../../entry/distribution.ts';
 import { systemClock as clock } from '../../runtime/system.ts';
 
 export interface CommonFlags {

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdir, open } from 'node:fs/promises';
 import { createServer, type AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
-import { distribution } from '../../runtime/distribution.ts';
+import { distribution } from '../../entry/distribution.ts';
 
 export const operatorLog: string = join(distribution.logDirectory, 'quickstart.log');
 

@@ -9,7 +9,7 @@ import { Builtin, refOf, PersistentVolume } from '../../kube/object.ts';
 import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { kinds } from '../../machines/index.ts';
 import { openStackOperator } from '../../machines/openstack/operator.ts';
-import { projectFile } from '../../runtime/distribution.ts';
+import { projectFile } from '../../entry/distribution.ts';
 import {
   fieldManager,
   formatObjects,

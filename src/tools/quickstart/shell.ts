@@ -1,5 +1,5 @@
 /** Formats the commands that a user copies from the output of the sandbox and the quickstart. */
-import { distribution } from '../../runtime/distribution.ts';
+import { distribution } from '../../entry/distribution.ts';
 
 export const quote = (text: string): string =>
   /^[\w@:./=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
