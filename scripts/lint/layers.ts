@@ -12,7 +12,7 @@ const imports: Readonly<Record<string, string>> = {
   // `src/machines/index.ts`, the list of all kinds
   machines: 'engine openstack',
   effects: 'kube engine',
-  runtime: 'kube engine resources effects diagnosis',
+  runtime: 'kube engine resources effects diagnosis manifests',
   codegen: 'kube engine',
   diagnosis: 'kube engine',
   markup: '',

@@ -126,6 +126,15 @@ describe('kubeconfig files', () => {
     expect(await compare()).toMatchObject(withToken('first'));
   });
 
+  it.each([
+    { form: 'UTF-16', encode: (text: string) => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le') },
+    { form: 'CR line ends', encode: (text: string) => text.replaceAll('\n', '\r') },
+  ])('reads a file with $form', async ({ encode }) => {
+    const file = writeConfig({ token: 't' });
+    writeFileSync(file, encode(readFileSync(file, 'utf8')));
+    expect(await compare()).toMatchObject(withToken('t'));
+  });
+
   it('rejects a name that one file defines twice', async () => {
     writeConfig({}, {}, '.kube/config', { users: ['one', 'two'].map((token) => ({ name: 'a', user: { token } })) });
     expect(await compare()).toMatchObject(refused);

@@ -1,13 +1,12 @@
 /** Reads and merges kubeconfig files, as the `clientcmd` package of client-go does. */
-import { readFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { parseDocument } from 'yaml';
 import * as z from 'zod';
+import { parseValue } from '../../tools/manifests/documents.ts';
+import { readText } from '../../tools/manifests/files.ts';
 
 const text = z.string().nullish();
 const texts = z.array(z.string()).nullish();
-/** kubectl reads YAML 1.1, in which `yes` and `off` are also booleans. */
-const flag = z.union([z.boolean(), z.stringbool()]).nullish();
+const flag = z.boolean().nullish();
 
 const contextSchema = z.object({ cluster: z.string(), user: text, namespace: text });
 
@@ -95,23 +94,7 @@ export function readContext(files: readonly string[], name: string | undefined):
 }
 
 function readFile(file: string): z.infer<typeof fileSchema> {
-  let content: unknown;
-  let line = '';
-  try {
-    const document = parseDocument(readFileSync(file, 'utf8'), { merge: true, uniqueKeys: false });
-    const [error] = document.errors;
-    line = error?.linePos === undefined ? '' : `:${error.linePos[0].line}`;
-    if (error !== undefined) throw error;
-    content = document.toJS();
-  } catch (error) {
-    // Omit the YAML parser's error. It quotes the kubeconfig and could reveal credentials.
-    const { syscall, code = 'unknown alias' } = error as NodeJS.ErrnoException;
-    // oxlint-disable-next-line preserve-caught-error
-    throw new Error(
-      `cannot read kubeconfig ${file}${line}: ${syscall === undefined ? `invalid YAML (${code})` : code}`,
-    );
-  }
-  return validate(fileSchema, content ?? {}, `kubeconfig ${file}`);
+  return validate(fileSchema, parseValue(readText(file), file) ?? {}, `kubeconfig ${file}`);
 }
 
 /** The messages of zod name the expected type, and never quote the value. */

@@ -97,7 +97,7 @@ describe('loadKubeConfig', () => {
   it.each([
     { name: 'a context without a kubeconfig', content: undefined, context: 'staging', problem: /staging.*KUBECONFIG/ },
     { name: 'an unknown context', content: kubeconfig, context: 'staging', problem: /staging/ },
-    { name: 'an invalid kubeconfig', content: 'users: [', context: undefined, problem: /cannot read/ },
+    { name: 'an invalid kubeconfig', content: 'users: [', context: undefined, problem: /config:1: invalid YAML/ },
   ])('does not use the ServiceAccount instead of $name', async ({ content, context, problem }) => {
     if (content !== undefined) await write('.kube/config', content);
     await stubServiceAccount(dir);
@@ -157,8 +157,8 @@ describe('loadKubeConfig', () => {
 
   it.each([
     { from: '{token: t1}', to: '{token: [s3cret]}', fact: 'user u: token' },
-    { from: '{token: t1}', to: '{token: *s3cret}', fact: 'unknown alias' },
-    { from: '{token: t1}', to: '{token: "s3cret}', fact: 'config:11' },
+    { from: '{token: t1}', to: '{token: *s3cret}', fact: 'config:10' },
+    { from: '{token: t1}', to: '{token: "s3cret}', fact: 'config:10' },
     { from: 'http://proxy:3128', to: 'http://user:s3cret/@proxy', fact: 'proxy-url' },
     { from: 'https://one:6443/', to: 'https://user:s3cret@', fact: 'server' },
   ])('names the cause, but not the value, of $to', async ({ from, to, fact }) => {
@@ -187,7 +187,7 @@ describe('loadKubeConfig', () => {
 
   it.each([
     { name: 'a missing file', content: undefined, problem: 'Set KUBECONFIG' },
-    { name: 'invalid YAML', content: 'users: [{token: s3cret', problem: /^(?!.*s3cret)cannot read/s },
+    { name: 'invalid YAML', content: 'users: [{token: s3cret', problem: /^(?!.*s3cret).*invalid YAML/s },
     { name: 'an empty file', content: '', problem: 'current-context' },
   ])('reports $name without quoting the content', async ({ content, problem }) => {
     if (content !== undefined) await write('config', content);
