@@ -25,6 +25,7 @@ import { cacheTransform } from '../../runtime/cache/transform.ts';
 import { parseCustomResource } from '../../runtime/controller/snapshot.ts';
 import { createDigestFunction } from '../../runtime/digest.ts';
 import type { SandboxApi } from '../sandbox/api/api.ts';
+import { recordAt } from '../sandbox/json.ts';
 import type { ClusterCopy } from './cluster-copy.ts';
 import { finishObject, removeObject } from './finished-objects.ts';
 import { PlaceholderCertificates } from './placeholder-certificates.ts';
@@ -186,7 +187,7 @@ class DirectDeployment {
 
   /** Stores a nested custom resource without the API server, which would first have to compile its CRD. */
   #storeComponent(kind: KindDefinition, object: KubeObject, previous: KubeObject | undefined): void {
-    const spec = parseSpec(kind, object['spec']);
+    const spec = parseSpec(kind, recordAt(object, 'spec'));
     if (typeof spec === 'string') return;
     const { generation = 0, uid = this.#api.generateUid() } = previous?.metadata ?? {};
     const metadata = { ...object.metadata, uid, generation: generation + 1 };

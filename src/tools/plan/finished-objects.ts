@@ -1,5 +1,12 @@
 /** Plays the part of the simulated controllers and nodes in a direct deployment, where everything succeeds at once. */
-import { Builtin, asWorkload, ofType, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import {
+  Builtin,
+  asWorkload,
+  ofType,
+  type KubeObject,
+  type ResourceType,
+  type WithPodTemplate,
+} from '../../kube/object.ts';
 import { toKubernetesTime } from '../../kube/time.ts';
 import type { SandboxApi } from '../sandbox/api/api.ts';
 import { newControllerRef } from '../sandbox/controllers/controller.ts';
@@ -62,7 +69,7 @@ const trueCondition = ({ clock }: SandboxApi, type: string): object => ({
 });
 
 /** Stores a Pod that is ready or, for a Job, has succeeded. `suffix` is its ordinal or, for a DaemonSet, its node. */
-function addPod(api: SandboxApi, type: ResourceType, owner: KubeObject, suffix: string): void {
+function addPod(api: SandboxApi, type: ResourceType, owner: WithPodTemplate, suffix: string): void {
   const template = recordAt(owner, 'spec', 'template');
   const { name, namespace = '' } = owner.metadata;
   const time = toKubernetesTime(api.clock.now());
@@ -72,7 +79,7 @@ function addPod(api: SandboxApi, type: ResourceType, owner: KubeObject, suffix: 
     namespace,
     uid: api.generateUid(),
     creationTimestamp: time,
-    labels: { ...recordAt(template, 'metadata', 'labels'), ...podLabelsOf(owner) },
+    labels: { ...owner.spec?.template?.metadata?.labels, ...podLabelsOf(owner) },
     ownerReferences: [newControllerRef(type, owner)],
   };
   const pod = {
