@@ -35,6 +35,24 @@ export function withoutCelRules(field: z.ZodString): z.ZodString {
   return field.meta({ 'x-kubernetes-validations': undefined });
 }
 
+
+/** Removes the dot that ends an absolute DNS name. Certificates, routes and the Host header do not have it. */
+export const withoutTrailingDot = (host: string): string => host.replace(/\.$/, '');
+
+/**
+ * Returns the schema of a DNS name that is served or compared. Its parsed value is in lowercase, and has no trailing
+ * dot.
+ */
+export function dnsNameField(maxLength: number, pattern: RegExp, errorMessage: string) {
+  return patternStringField(maxLength, pattern, errorMessage).overwrite(normalizeDnsName);
+}
+
+export const normalizeDnsName = (name: string): string => withoutTrailingDot(name).toLowerCase();
+
+/** Matches a DNS name with at least two labels. */
+export const qualifiedNamePattern =
+  /^[A-Za-z0-9]([-A-Za-z0-9]{0,61}[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]{0,61}[A-Za-z0-9])?)+\.?$/;
+
 export function optionalTextField(maxLength: number, description: string) {
   return z.string().max(maxLength).optional().describe(description);
 }

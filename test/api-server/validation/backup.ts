@@ -9,7 +9,7 @@ import {
   type FieldValidationCases,
   durationFieldCases,
 } from './field-cases.ts';
-import { cronScheduleCases, secretNameCases } from './shared-fields.ts';
+import { cronScheduleCases, secretNameCases, timeZoneCases } from './shared-fields.ts';
 
 const s3 = { endpoint: 'https://s3.example.org', bucket: 'backups', secretName: 's3' };
 
@@ -101,7 +101,12 @@ export const backupValidationCases = {
   },
   OpenStackBackupSchedule: {
     ...requiring({ publicKeySecretName: 'key', schedule: '0 2 * * *' }),
-    fields: { ...backupFields, schedule: cronScheduleCases('schedule'), suspend: booleanCases('suspend') },
+    fields: {
+      ...backupFields,
+      schedule: cronScheduleCases('schedule'),
+      timeZone: timeZoneCases('timeZone'),
+      suspend: booleanCases('suspend'),
+    },
   },
   OpenStackRestore: {
     minimal: { ...restore.minimal, backupID: 'b-1' },

@@ -14,7 +14,7 @@ export const designateCases: Readonly<Record<string, FieldValidationCases>> = {
   nameservers: {
     invalid: [
       ...listCases('nameservers', 4, (index) => `ns${index}.example.org`),
-      ...stringFieldCases(itemOf('nameservers'), 200, ['', 'ns', 'ns.example.org.', 'NS.example.org'], {}).invalid,
+      ...stringFieldCases(itemOf('nameservers'), 200, ['', 'ns', 'ns.example.org..', 'ns.'], {}).invalid,
       invalidValueCase('nameservers', [], 'at least 1 items'),
       invalidValueCase('nameservers', ['a.org', 'a.org'], 'Duplicate value', { field: 'spec.nameservers[1]' }),
     ],

@@ -39,7 +39,7 @@ const listItem = (path: string, list = path.replace('[0]', '')) => ({
   toSpec: (value: unknown) => publicSpec(mergePatch(viaGateway, nestAtPath(list, [value]))),
 });
 
-const invalidHosts = ['', 'Cloud.example.org', 'https://cloud.example.org', '*.example.org', 'cloud.example.org.'];
+const invalidHosts = ['', 'cloud..example.org', 'https://cloud.example.org', '*.example.org', 'cloud.example.org..'];
 const hosts = (length: number): readonly string[] => Array.from({ length }, (_, i) => `${i}.example.org`);
 const serviceCount = allServices.length;
 /** The APIs that every control plane has. */

@@ -75,7 +75,7 @@ const existingBridge = (index: number) => ({ providerNetwork: `physnet${index + 
 const commonGroupCases: Cases = [
   ...required('name'),
   ...strings('name', 20, ['', '1st', 'Rack', 'rack-']),
-  ...strings('availabilityZone', 63, ['', 'a:b', 'a b']),
+  ...strings('availabilityZone', 63, ['', 'a:b', 'a=b', 'a ']),
   invalidValueCase('selector', [], 'must be of type object: "array"'),
   unknownFieldCase('selector'),
   ...nest('selector', (fields) => ({ selector: { ...selector, ...fields } }), [
@@ -143,7 +143,7 @@ const extraConfig = [
 ];
 
 function nodeGroupCases(fieldCases: Cases, validFields: object, ...specCases: Cases): FieldValidationCases {
-  const groups = [{ ...group(0), availabilityZone: 'zone-a', ...validFields }, { name: 'default' }];
+  const groups = [{ ...group(0), availabilityZone: 'Hall 2', ...validFields }, { name: 'default' }];
   return {
     invalid: [
       ...objectListCases('nodeGroups', 40, group, [...commonGroupCases, ...fieldCases]),
@@ -255,7 +255,7 @@ export const neutronNetworkCases: Readonly<Record<string, FieldValidationCases>>
     typical: ['192.0.2.53', '2001:db8::53'],
     boundary: [],
   },
-  dnsDomain: stringFieldCases('dnsDomain', 128, ['', 'cloud', 'cloud.example.', 'Cloud.example'], {
+  dnsDomain: stringFieldCases('dnsDomain', 128, ['', 'cloud', 'cloud.', 'cloud.example..'], {
     typical: 'cloud.example.org',
     boundary: `${'a'.repeat(63)}.${'b'.repeat(62)}.c`,
   }),

@@ -55,10 +55,13 @@ export const secretNameCases = (path: string, maxLength = 253): FieldValidationC
   });
 
 export const cronScheduleCases = (path: string): FieldValidationCases =>
-  stringFieldCases(path, 100, ['', '@daily', '0 24 * * *', '0 0 3 * * *'], {
-    typical: '0 3 * * 0',
-    boundary: `${'1,'.repeat(45)}59 * * * *`,
+  stringFieldCases(path, 100, ['', '@reboot', '0 24 * * *', '0 0 3 * * *', '0 3 * * SON'], {
+    typical: '@daily',
+    boundary: `${'1,'.repeat(43)}59 * ? jan SUN`,
   });
+
+export const timeZoneCases = (path: string): FieldValidationCases =>
+  stringFieldCases(path, 64, ['', '+02:00'], { typical: 'Europe/Berlin', boundary: 'America/Argentina/Buenos_Aires' });
 
 const issuerField = (field: string) => ({
   path: `tls.issuerRef.${field}`,
@@ -395,6 +398,7 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
       boundary: false,
     },
     schedule: cronScheduleCases('housekeeping.schedule'),
+    timeZone: timeZoneCases('housekeeping.timeZone'),
     retention: durationFieldCases('housekeeping.retention', '24h', '87600h', '24h'),
   }),
   nodeRollout: nodeRolloutCases,

@@ -12,7 +12,12 @@ import { selectUpgradeSchedule } from '../database/backup-wait.ts';
 import { waitingForBackupState } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
 import { task, type TaskProgress } from '../../resources/operation.ts';
-import { cronScheduleField, latestScheduledTime, nextScheduledTime } from '../../resources/jobs/schedule.ts';
+import {
+  cronScheduleField,
+  latestScheduledTime,
+  nextScheduledTime,
+  timeZoneField,
+} from '../../resources/jobs/schedule.ts';
 import {
   checkTestRestore,
   describeObject,
@@ -32,7 +37,8 @@ import { withReport } from '../../resources/refinement.ts';
 import { optionalTextField } from '../../resources/field-validation.ts';
 
 const spec = z.strictObject({
-  schedule: cronScheduleField.describe('Times of the backups, as a cron expression in UTC, such as 0 2 * * *.'),
+  schedule: cronScheduleField.describe('Times of the backups, as a cron expression such as 0 2 * * SUN or @daily.'),
+  timeZone: timeZoneField,
   suspend: z
     .boolean()
     .default(false)
@@ -94,7 +100,7 @@ function findWaitingUpgrade(scope: Scope): string | undefined {
 /** Returns the name suffix of the backup that is due, or undefined. `newest` belongs to the last created backup. */
 function findDueBackup(scope: Scope, newest: string): string | undefined {
   if (scope.cr.spec.suspend) return undefined;
-  const time = findWaitingUpgrade(scope) ? scope.now : latestScheduledTime(scope.cr.spec.schedule, scope.now);
+  const time = findWaitingUpgrade(scope) ? scope.now : latestScheduledTime(scope.cr.spec, scope.now);
   const isDue = time >= Date.parse(scope.cr.metadata.creationTimestamp ?? '') && suffixFor(time) > newest;
   return isDue ? suffixFor(time) : undefined;
 }
@@ -128,7 +134,7 @@ export function defineBackupSchedule(kinds: DataKinds, { type }: KindDefinition)
     if (isWaiting(mariadb)) return mariadb;
     const backups = listBackups(scope);
     const newest = getNewest(scope, backups);
-    const { schedule: _, suspend: __, ...backupSpec } = scope.cr.spec;
+    const { schedule: _, timeZone: __, suspend: ___, ...backupSpec } = scope.cr.spec;
     const expired = backups.filter(isCompleted)[backupSpec.keep];
     if (expired !== undefined)
       return buildDeleteAction(type, expired, 'Background', 'deleting the resource of a backup beyond spec.keep');
@@ -170,7 +176,7 @@ export function defineBackupSchedule(kinds: DataKinds, { type }: KindDefinition)
     };
     const common = {
       impact: { completed: true, nonBlocking: !isMissed },
-      requeueAt: Math.min(nextScheduledTime(scope.cr.spec.schedule, scope.now), scope.now + pollIntervalMs),
+      requeueAt: Math.min(nextScheduledTime(scope.cr.spec, scope.now), scope.now + pollIntervalMs),
       checkpointPatch: { entries },
       involvedObject: { kind: scope.kind, name: scope.name },
     };
@@ -245,7 +251,7 @@ export function defineBackupSchedule(kinds: DataKinds, { type }: KindDefinition)
       conditions: ({ cr }) => (cr.spec.suspend ? [suspendedCondition] : []),
       status: (scope) => {
         const lastBackupID = listBackups(scope).find(isCompleted)?.status?.['backupID'];
-        const next = new Date(nextScheduledTime(scope.cr.spec.schedule, scope.now));
+        const next = new Date(nextScheduledTime(scope.cr.spec, scope.now));
         return {
           ...(!scope.cr.spec.suspend && { nextBackupTime: next.toISOString().replace('.000', '') }),
           ...(lastBackupID !== undefined && { lastBackupID }),

@@ -6,7 +6,7 @@ import { asset } from '../../engine/asset.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
-import { patternStringField, secretNameField } from '../../resources/field-validation.ts';
+import { patternStringField, secretNameField, withoutTrailingDot } from '../../resources/field-validation.ts';
 import { reportResultScript } from '../../resources/pods/result.ts';
 
 export const mysqlPort = 3306;
@@ -16,11 +16,13 @@ export const externalServerField = z
   .strictObject({
     host: patternStringField(
       253,
-      /^[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?$/,
+      /^[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?$/,
       'host must be a hostname or an IPv4 address without a port, such as db.example.org',
-    ).describe(
-      "Hostname or IPv4 address of the server that accepts writes. The server's certificate must contain it. A change must be confirmed with the openstack.k8s.io/accept-data annotation.",
-    ),
+    )
+      .overwrite(withoutTrailingDot)
+      .describe(
+        "Hostname or IPv4 address of the server that accepts writes. The server's certificate must contain it. A change must be confirmed with the openstack.k8s.io/accept-data annotation.",
+      ),
     port: z.int().min(1).max(65_535).default(mysqlPort).describe('TCP port of the server. Defaults to 3306.'),
     user: patternStringField(
       80,
@@ -44,7 +46,9 @@ export type ExternalServer = NonNullable<z.output<typeof externalServerField>>;
 /** Returns `spec.external` of a MariaDB resource, or undefined if the operator runs the server. */
 export function externalServerOf(mariadb: KubeObject | undefined): ExternalServer | undefined {
   const resource: StoredResource<{ external: ExternalServer }> | undefined = mariadb;
-  return resource?.spec?.external;
+  const external = resource?.spec?.external;
+  // The clients compare the name with the certificate as it is written.
+  return external && { ...external, host: withoutTrailingDot(external.host) };
 }
 
 /** Returns the external server that stores the databases of a service, if there is one. */

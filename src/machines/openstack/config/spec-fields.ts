@@ -521,6 +521,6 @@ export const commonServiceDependencies = {
 /** A hostname or an IP address. */
 export const hostNameField = patternStringField(
   253,
-  /^[A-Za-z0-9]([-A-Za-z0-9.:]*[A-Za-z0-9])?$/,
+  /^[A-Za-z0-9]([-A-Za-z0-9.:]*[A-Za-z0-9])?\.?$/,
   'the host must be a valid hostname or IP address, such as nova-metadata',
 );

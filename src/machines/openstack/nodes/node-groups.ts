@@ -39,8 +39,8 @@ export type NodeGroup = z.output<z.ZodObject<typeof nodeGroupIdentityFields>>;
 
 export const availabilityZoneField = patternStringField(
   63,
-  /^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$/,
-  'availabilityZone must contain only letters, digits, hyphens, underscores and dots, such as zone-a',
+  /^[A-Za-z0-9]([-A-Za-z0-9_. ]*[A-Za-z0-9])?$/,
+  'availabilityZone must contain only letters, digits, spaces, hyphens, underscores and dots, such as zone-a',
 ).optional();
 
 export const maxAffinityTerms = 128;

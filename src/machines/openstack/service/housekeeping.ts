@@ -11,7 +11,7 @@ import { hasJobFailed } from '../../engine/status/severity.ts';
 import { dependencyNotReady, isServingWithHeldChange } from '../../engine/status/dependencies.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
-import { cronScheduleField, nextScheduledTime } from '../../resources/jobs/schedule.ts';
+import { cronScheduleField, nextScheduledTime, timeZoneField } from '../../resources/jobs/schedule.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
 import { upgradeWorkflowName } from '../upgrade/upgrade-workflow.ts';
 import { durationField } from '../../resources/field-validation.ts';
@@ -40,7 +40,8 @@ export const housekeepingField = z
     enabled: z.boolean().optional().describe('Whether housekeeping runs. Defaults to true.'),
     schedule: cronScheduleField
       .optional()
-      .describe(`Start times, as a cron expression in UTC. Defaults to ${defaultSchedule}.`),
+      .describe(`Start times, as a cron expression such as 0 2 * * SUN or @daily. Defaults to ${defaultSchedule}.`),
+    timeZone: timeZoneField,
     retention: durationField(
       { min: '24h', max: '87600h', step: '24h' },
       `Time for which the rows of deleted objects are kept. Defaults to ${defaultRetention}.`,
@@ -142,7 +143,8 @@ export function housekeepingJob<Spec extends HousekeepingSpec>(
  * passed during the previous run are skipped.
  */
 function scheduleNextRun(scope: Scope, name: string, lastRun: string | undefined) {
-  const time = nextScheduledTime(scope.cr.spec.housekeeping?.schedule ?? defaultSchedule, scope.now);
+  const { schedule = defaultSchedule, timeZone } = scope.cr.spec.housekeeping ?? {};
+  const time = nextScheduledTime({ schedule, timeZone }, scope.now);
   const result = lastRun === undefined ? 'has not run yet' : `completed the run that was scheduled for ${lastRun}`;
   const message = `Job/${name} ${result}. The next run is scheduled for ${toKubernetesTime(time)}`;
   const outcome =

@@ -1,7 +1,9 @@
 import * as z from 'zod';
 import {
-  objectNameField,
   celValidations,
+  dnsNameField,
+  normalizeDnsName,
+  objectNameField,
   patternStringField,
   secretNameField,
 } from '../../resources/field-validation.ts';
@@ -39,14 +41,15 @@ export const pemBundleField = patternStringField(
   'a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key',
 ).optional();
 
-const addressMessage = 'the value must be an IP address or a lowercase DNS name, without a scheme or a port';
+const addressMessage = 'the value must be an IP address or a DNS name, without a scheme or a port';
 
 export const addressField = z
   .string()
   .max(253)
+  .overwrite(normalizeDnsName)
   .meta(
     celValidations({
-      rule: "isIP(self) || self.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?[.])*[a-z]([-a-z0-9]*[a-z0-9])?$')",
+      rule: "isIP(self) || self.matches('(?i)^([a-z0-9]([-a-z0-9]*[a-z0-9])?[.])*[a-z]([-a-z0-9]*[a-z0-9])?[.]?$')",
       message: addressMessage,
     }),
   );
@@ -64,7 +67,7 @@ export const apiTlsField = z
       'Additional PEM-encoded CA certificates that this service trusts. To rotate the CA, first add the new CA to this field on every service. After the Pods have restarted, move the new CA to tls.caBundle. The APIs can then serve certificates that the new CA signed.',
     ),
     hosts: z
-      .array(patternStringField(253, /^[a-z0-9:]([-a-z0-9.:]*[a-z0-9:])?$/, addressMessage))
+      .array(dnsNameField(253, /^[A-Za-z0-9:]([-A-Za-z0-9.:]*[A-Za-z0-9:])?\.?$/, addressMessage))
       .max(24)
       .optional()
       .describe(

@@ -6,20 +6,20 @@ import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { userSecret } from '../data/secret.ts';
-import { patternStringField, secretNameField } from '../field-validation.ts';
+import { patternStringField, secretNameField, withoutTrailingDot } from '../field-validation.ts';
 
 export const httpProxyField = z
   .strictObject({
     url: patternStringField(
       253,
-      /^http:\/\/[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3})$/,
+      /^http:\/\/[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3})$/,
       'url must have the form http://HOST:PORT, with a port below 65000. For credentials, set secretName',
     ).describe('URL of the proxy for both HTTP and HTTPS requests, such as http://proxy.example.org:3128.'),
     noProxy: z
       .array(
         patternStringField(
           253,
-          /^\.?[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?$/,
+          /^\.?[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?$/,
           'each entry of noProxy must be a hostname, a domain such as .example.org or an IPv4 address, without a wildcard, port or prefix length',
         ),
       )
@@ -48,7 +48,9 @@ const internalHosts = ['localhost', '127.0.0.1', '.svc', '.cluster.local'];
 
 /** Returns the variables that Python and libcurl read. `url` replaces the proxy's URL with one that has credentials. */
 export function httpProxyEnv<Value = never>(proxy: HttpProxy, url: Value | string = proxy.url) {
-  return { http_proxy: url, https_proxy: url, no_proxy: [...internalHosts, ...(proxy.noProxy ?? [])].join(',') };
+  // Python compares the text of the names, so an entry with a trailing dot would not match a URL without one.
+  const direct = (proxy.noProxy ?? []).flatMap((host) => [...new Set([host, withoutTrailingDot(host)])]);
+  return { http_proxy: url, https_proxy: url, no_proxy: [...internalHosts, ...direct].join(',') };
 }
 
 /** Declares the user's Secret with the credentials of the proxy. */

@@ -26,7 +26,7 @@ import type { WebPage } from './page.ts';
 import { renderCauseSection } from './root-causes.ts';
 
 type Resource = StoredResource<
-  { controlPlaneRef: string; schedule: string; suspend: boolean; keep: number },
+  { controlPlaneRef: string; schedule: string; timeZone: string; suspend: boolean; keep: number },
   Record<
     'backupID' | 'lastBackupID' | 'undoBackupID' | 'nextBackupTime' | 'startTime' | 'completionTime' | 'release',
     string
@@ -53,7 +53,7 @@ const sections: Readonly<
   Schedules: {
     kind: 'OpenStackBackupSchedule',
     columns: {
-      Schedule: ({ spec }) => renderID(spec?.schedule),
+      Schedule: ({ spec }) => renderID(spec?.timeZone ? `${spec.schedule} (${spec.timeZone})` : spec?.schedule),
       Keeps: ({ spec }) => spec?.keep ?? '',
       'Last backup': ({ status }) => renderID(status?.lastBackupID),
       'Next backup': ({ spec, status }) =>

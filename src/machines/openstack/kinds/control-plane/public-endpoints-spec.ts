@@ -4,6 +4,7 @@ import type { OpenStackServiceKind } from '../../service/service-descriptor.ts';
 import { annotationsField, loadBalancerClassField } from '../../config/spec-fields.ts';
 import {
   celValidations,
+  dnsNameField,
   objectNameField,
   patternStringField,
   secretNameField,
@@ -14,10 +15,10 @@ import { nova } from '../nova/index.ts';
 
 /** The schema of `spec.endpoints.public`, which configures how clients outside the cluster reach the APIs. */
 
-const host = patternStringField(
+const host = dnsNameField(
   190,
-  /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/,
-  'each entry in endpoints.public.domains and endpoints.public.hosts must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org',
+  /^[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?)*\.?$/,
+  'each entry in endpoints.public.domains and endpoints.public.hosts must be a DNS name that contains only letters, digits, hyphens and dots, such as cloud.example.org',
 );
 const hosts = z.array(host).min(1).max(4);
 
@@ -129,6 +130,9 @@ const routesByHost = '(has(self.gateway) || has(self.ingress))';
 const hasLoadBalancer = "(has(self.service) && self.service.type == 'LoadBalancer')";
 const hasServiceAddress = "(has(self.service) && (self.service.type == 'LoadBalancer' || has(self.service.address)))";
 
+const sharedHostMessage =
+  'endpoints.public.hosts must give each API a different hostname when endpoints.public sets gateway, ingress or port, because all APIs then share one port';
+
 /** Returns the schema of `spec.endpoints.public`. The name of each service is also the subdomain of its API. */
 export function publicEndpointsSchema(services: readonly OpenStackServiceKind[]) {
   const apiNames = services.map(({ service }) => service.name);
@@ -144,7 +148,7 @@ export function publicEndpointsSchema(services: readonly OpenStackServiceKind[])
       domains: hosts
         .meta(
           celValidations({
-            rule: 'self.all(domain, !isIP(domain))',
+            rule: "self.all(domain, !isIP(domain) && !domain.matches('^[0-9.]+$'))",
             message: 'domains must not contain an IP address. To reach all APIs at one address, set service.address',
           }),
         )
@@ -185,6 +189,11 @@ export function publicEndpointsSchema(services: readonly OpenStackServiceKind[])
       ingress: ingress.optional().describe('Exposes each API through an Ingress.'),
       service: service.optional().describe('Exposes each API through a LoadBalancer or NodePort Service.'),
     })
+    .refine((spec): boolean => {
+      // The CEL rule compares the names only as they are written.
+      const names = [...apiNames, consoleId].flatMap((id) => listApiHostnames(id, spec));
+      return (spec.gateway ?? spec.ingress ?? spec.port) === undefined || new Set(names).size === names.length;
+    }, sharedHostMessage)
     .meta(
       celValidations(
         {
@@ -194,8 +203,7 @@ export function publicEndpointsSchema(services: readonly OpenStackServiceKind[])
         },
         {
           rule: `!has(self.hosts) || !(${routesByHost} || has(self.port)) || ${isUnique}`,
-          message:
-            'endpoints.public.hosts must give each API a different hostname when endpoints.public sets gateway, ingress or port, because all APIs then share one port',
+          message: sharedHostMessage,
         },
         {
           rule: `!has(self.port) || ${routesByHost} || ${hasLoadBalancer}`,

@@ -1,19 +1,25 @@
 import * as z from 'zod';
 import { annotationsField, loadBalancerClassField } from '../../config/spec-fields.ts';
 import type { ServiceSpec } from '../../service/service-spec.ts';
-import { optionalTextField, celValidations, patternStringField } from '../../../resources/field-validation.ts';
+import {
+  celValidations,
+  dnsNameField,
+  optionalTextField,
+  qualifiedNamePattern,
+} from '../../../resources/field-validation.ts';
 
 export const designateFields = {
   nameservers: z
     .array(
-      patternStringField(
+      dnsNameField(
         200,
-        /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?(\.[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)+$/,
-        'each entry of nameservers must be a lowercase hostname without a trailing dot, such as ns1.example.org',
+        qualifiedNamePattern,
+        'each entry of nameservers must be a fully qualified hostname, such as ns1.example.org',
       ),
     )
     .min(1)
     .max(4)
+    .overwrite((names) => [...new Set(names)])
     .meta({ 'x-kubernetes-list-type': 'set' })
     .default(['ns.openstack.internal'])
     .describe(

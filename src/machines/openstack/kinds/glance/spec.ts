@@ -6,7 +6,7 @@ import { s3Field } from '../../backup/spec.ts';
 import { cephClusterField, cephPoolField, cephUserFields, cephWithRbdRule } from '../../ceph/spec.ts';
 import { storageField } from '../../config/spec-fields.ts';
 import type { ServiceSpec } from '../../service/service-spec.ts';
-import { patternStringField } from '../../../resources/field-validation.ts';
+import { dnsNameField } from '../../../resources/field-validation.ts';
 
 export const glanceUid = 42415;
 
@@ -50,10 +50,10 @@ export const glanceFields = {
         ),
       webDownloadHosts: z
         .array(
-          patternStringField(
+          dnsNameField(
             253,
-            /^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/,
-            'each entry of webDownloadHosts must be a hostname in lowercase without a scheme, port or wildcard, such as cloud-images.ubuntu.com',
+            /^[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?$/,
+            'each entry of webDownloadHosts must be a hostname without a scheme, port or wildcard, such as cloud-images.ubuntu.com',
           ),
         )
         .max(32)

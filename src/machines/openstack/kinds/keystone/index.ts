@@ -68,8 +68,8 @@ export const regionField = immutableField(
 const fields = {
   region: patternStringField(
     64,
-    /^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$/,
-    'region must contain only letters, digits, underscores, dots and hyphens, and must start and end with a letter or digit, such as RegionOne',
+    /^[A-Za-z0-9]([A-Za-z0-9_. -]*[A-Za-z0-9])?$/,
+    'region must contain only letters, digits, spaces, underscores, dots and hyphens, and must start and end with a letter or digit, such as RegionOne',
   )
     .default('RegionOne')
     .describe(

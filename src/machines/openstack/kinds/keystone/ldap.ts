@@ -125,7 +125,8 @@ function renderDomainConfig(domain: LdapDomain) {
   return iniTemplate({
     identity: { driver: 'ldap' },
     ldap: {
-      url: urls.join(','),
+      // OpenLDAP compares the hostname with the certificate as it is written.
+      url: urls.map((url) => (caSecretName === undefined ? url : url.replace(/\.(?=:|$)/, ''))).join(','),
       use_tls: usesStartTls(domain),
       ...(caSecretName && { tls_cacertfile: caFile.path }),
       ...(password && { user: bindDN, password: [password] }),

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { mtuField, providerNetworkNameField } from '../../nodes/ovn-client.ts';
-import { celValidations, patternStringField } from '../../../resources/field-validation.ts';
+import { celValidations, dnsNameField, qualifiedNamePattern } from '../../../resources/field-validation.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 
 const ethernetMtu = 1500;
@@ -63,10 +63,10 @@ export const networkFields = {
     .describe(
       'IP addresses of the DNS resolvers that DHCP announces to instances if their subnet specifies none. By default, DHCP announces no resolver.',
     ),
-  dnsDomain: patternStringField(
+  dnsDomain: dnsNameField(
     128,
-    /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?(\.[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)+$/,
-    'dnsDomain must be a lowercase domain name without a trailing dot, such as cloud.example.org',
+    qualifiedNamePattern,
+    'dnsDomain must be a domain name with at least two labels, such as cloud.example.org',
   )
     .default('openstack.internal')
     .describe(

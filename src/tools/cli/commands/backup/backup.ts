@@ -115,7 +115,13 @@ export const backupCommand: CommandDefinition<Flags> = {
 };
 
 async function createBackup(context: CommandContext, all: readonly ResourceEntry[], { from, timeout, output }: Flags) {
-  const { schedule: _, suspend: __, keep: ___, ...spec } = selectSettings(context, all, from, { needsKey: true });
+  const {
+    schedule: _,
+    timeZone: __,
+    suspend: ___,
+    keep: ____,
+    ...spec
+  } = selectSettings(context, all, from, { needsKey: true });
   const cli = { ...context.cli, ...(output === 'json' && { print: context.cli.printError }) };
   const created = await createOperation(context, 'OpenStackBackup', 'manual', spec);
   cli.print(`Created OpenStackBackup/${created.metadata.name}.\n`);

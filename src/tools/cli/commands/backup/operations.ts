@@ -24,6 +24,7 @@ interface BackupSettings {
   readonly storage: BackupStorage;
   readonly publicKeySecretName: string;
   readonly schedule?: string;
+  readonly timeZone?: string;
   readonly suspend?: boolean;
   readonly keep?: number;
 }

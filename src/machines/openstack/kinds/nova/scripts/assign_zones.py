@@ -11,6 +11,7 @@ The result lists the hosts whose instances prevent the change.
 """
 
 import os
+import re
 import sys
 from functools import partial
 from typing import Any
@@ -84,7 +85,8 @@ def assign(host: str, zone: str) -> None:
         print(f"Added {host} to the availability zone {zone}")
 
 
-zones = dict(entry.split("=") for entry in os.environ["ZONES"].split())
+# A zone can contain spaces, but no equals sign.
+zones = dict(re.findall(r"(\S+)=([^=]*)(?: |$)", os.environ["ZONES"]))
 services = list_in_nova("/os-services", "services", binary="nova-compute")
 if any("state" not in service for service in services):
     sys.exit("Nova cannot list the compute hosts, because the cell database does not respond")
