@@ -1,3 +1,4 @@
+import { extractCertificates, normalizePem } from '../kube/pem.ts';
 import type { Random } from '../kube/clock.ts';
 import type { SecretGenerator, SecretGenerators, SecretVersionRef } from '../machines/engine/managed-resource.ts';
 import { decryptBackupKeys, deriveAuthenticationKey, derivePublicKey } from './backup-keys.ts';
@@ -68,7 +69,7 @@ export async function buildSecretRotationPatch(
       for (const number of existingKeys.slice(0, Math.max(0, existingKeys.length + 2 - generator.keep)))
         patch[String(number)] = null;
     } else if (generator.generate === 'backup') {
-      const privateKey = decodeBase64(sourceData[generator.privateKey.name]?.['private.pem']);
+      const privateKey = decodePem(sourceData[generator.privateKey.name]?.['private.pem']);
       for (const key of Object.keys(data)) patch[key] = null;
       for (const [key, value] of Object.entries(decryptBackupKeys(generator.encrypted, privateKey, name)))
         patch[key] = encodeBase64(value);
@@ -100,17 +101,20 @@ function generateValue(
     case 'copy':
       return decodeBase64(sourceData[generator.privateKey.name]?.[generator.key]);
     case 'publicKey':
-      return derivePublicKey(decodeBase64(sourceData[generator.privateKey.name]?.['private.pem']));
+      return derivePublicKey(decodePem(sourceData[generator.privateKey.name]?.['private.pem']));
     case 'authenticationKey':
-      return deriveAuthenticationKey(decodeBase64(sourceData[generator.privateKey.name]?.['private.pem']));
+      return deriveAuthenticationKey(decodePem(sourceData[generator.privateKey.name]?.['private.pem']));
     case 'certificate': {
       const { privateKey, request, issuer: by } = generator;
       const signer = by === undefined ? undefined : (sourceData[by.name] ?? {});
-      const issuer = signer && { certificate: decodeBase64(signer['tls.crt']), key: decodeBase64(signer['tls.key']) };
+      const issuer = signer && { certificate: extractCertificates(decodeBase64(signer['tls.crt'])), key: decodePem(signer['tls.key']) };
       return issueCertificate(decodeBase64(generated[privateKey]), request, random, issuer);
     }
   }
 }
+
+/** OpenSSL reads neither an indented block nor one whose lines a YAML scalar has joined. */
+const decodePem = (base64: string | undefined): string => normalizePem(decodeBase64(base64));
 
 /** Generates an alphanumeric password. Bytes of 248 (4 × 62) and above are discarded to avoid modulo bias. */
 function generatePassword(length: number, random: Random): string {

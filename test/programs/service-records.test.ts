@@ -9,13 +9,14 @@ import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
 import { neutron } from '../../src/machines/openstack/kinds/neutron/index.ts';
 import { nova } from '../../src/machines/openstack/kinds/nova/index.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
+import { createTestCa } from '../support/certificates.ts';
 import { byTier, isGate } from '../support/tier.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { prepareServiceJobs } from './schema-job.ts';
 import { patchSource } from '../support/patches.ts';
 
-const pem = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n';
+const pem = (await createTestCa()).certificate;
 
 let server: MariaDBTestServer;
 beforeAll(async () => void (server = await MariaDBTestServer.start('root')));

@@ -1,3 +1,4 @@
+import type { BundleFindings } from '../../kube/pem.ts';
 import type { V1PodStatus } from '@kubernetes/client-node';
 import type { StoredResource, FailedJobAttempts } from './status/stored-status.ts';
 import type { KubeObject, ObjectRef, ResourceType, Job, Secret, Wire } from '../../kube/object.ts';
@@ -32,8 +33,8 @@ export interface CachedSecret extends KubeObject, Pick<Secret, 'type' | 'immutab
    * key name, it must be a Fernet key.
    */
   invalidKeys?: readonly string[];
-  /** Set if the key `ca.crt` of a user-provided Secret has more than valid certificates. */
-  caDefect?: 'PrivateKey' | 'DamagedCertificate';
+  /** The problems of the certificates and keys in a user-provided Secret, by key. */
+  pemFindings?: Readonly<Record<string, BundleFindings>>;
   /** The TCP ports of the hosts in the key `transport_url`. No other part of the URL is cached. */
   transportPorts?: readonly number[];
   certificates?: SecretCertificates;

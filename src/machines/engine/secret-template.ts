@@ -1,4 +1,5 @@
 import { TerminalError } from '../../kube/errors.ts';
+import { extractCertificates, normalizePem } from '../../kube/pem.ts';
 
 /**
  * A list of literal strings and references to Secret values. The references are resolved only when the file is written,
@@ -97,27 +98,7 @@ export function validateValue(value: string, { validate }: SecretEncoding): stri
     : 'the value contains invalid Unicode (a lone surrogate). Replace it with valid UTF-8 text';
 }
 
-/** Returns true if the value consists only of PEM blocks. */
+/** Returns true if the value consists only of PEM blocks, as the operator writes them. */
 export function isPem(value: string): boolean {
-  return /^(-----BEGIN ([A-Z ]{1,40})-----\n[A-Za-z0-9+/=\n]+\n-----END \2-----\n?)+$/.test(value);
-}
-
-/**
- * Returns the PEM blocks in a text, with Unix line endings. RFC 7468 allows other text around them. Returns no block if
- * one is incomplete, so that a truncated file is not mistaken for a shorter one.
- */
-export function extractPemBlocks(text: string): string[] {
-  const blocks = Array.from(
-    text.matchAll(/-----BEGIN ([A-Z0-9 ]{1,40})-----([A-Za-z0-9+/=\s]+)-----END \1-----/g),
-    ([, label, body = '']) =>
-      [`-----BEGIN ${label}-----`, ...body.trim().split(/\s+/), `-----END ${label}-----\n`].join('\n'),
-  );
-  return blocks.length === text.split('-----BEGIN ').length - 1 ? blocks : [];
-}
-
-/** Returns the certificates in a text as a PEM bundle, or an empty string. */
-export function extractCertificates(text: string): string {
-  return extractPemBlocks(text)
-    .filter((block) => block.startsWith('-----BEGIN CERTIFICATE-----'))
-    .join('');
+  return value !== '' && [value, `${value}\n`].includes(normalizePem(value));
 }

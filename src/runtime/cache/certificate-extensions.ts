@@ -1,41 +1,9 @@
 /** Reads the X.509 extensions that Node does not expose (RFC 5280, section 4.2). */
 
 import type { X509Certificate } from 'node:crypto';
+import { type Element, readElements, toNumber, childrenOf, findChild, formatOid } from '../../kube/der.ts';
 import { canonicalIPAddress } from '../../kube/ip-address.ts';
 import type { ParsedCertificate } from '../../machines/engine/certificates.ts';
-
-/** A value in the encoding DER. */
-interface Element {
-  readonly tag: number;
-  readonly content: Buffer;
-}
-
-/** Splits DER into its elements. It ignores a truncated last element. */
-function readElements(der: Buffer = Buffer.alloc(0)): Element[] {
-  const elements: Element[] = [];
-  for (let offset = 0; offset + 2 <= der.length;) {
-    const [tag, size] = [der[offset]!, der[offset + 1]!];
-    const start = offset + 2 + (size < 0x80 ? 0 : size - 0x80);
-    offset = start + (size < 0x80 ? size : toNumber(der.subarray(offset + 2, start)));
-    if (offset <= der.length) elements.push({ tag, content: der.subarray(start, offset) });
-  }
-  return elements;
-}
-
-const toNumber = (bytes: Buffer): number => bytes.reduce((sum, byte) => sum * 256 + byte, 0);
-const childrenOf = (element: Element | undefined): Element[] => readElements(element?.content);
-const findChild = (element: Element | undefined, tag: number) => childrenOf(element).find((each) => each.tag === tag);
-
-function formatOid(element: Element | undefined): string {
-  const arcs = [0];
-  for (const byte of element?.content ?? []) {
-    arcs.push(arcs.pop()! * 128 + (byte & 0x7f));
-    if (byte < 0x80) arcs.push(0);
-  }
-  const [first = 0, ...others] = arcs.slice(0, -1);
-  const root = Math.min(2, Math.floor(first / 40));
-  return [root, first - 40 * root, ...others].join('.');
-}
 
 const Oid = {
   subjectKeyID: '2.5.29.14',

@@ -66,6 +66,8 @@ describe('cacheTransform', () => {
         two: 'a\nb',
         nul: 'a\0',
         empty: '',
+        bom: '\xEF\xBB\xBFa',
+        latin1: 'caf\xE9',
         0: `${'-'.repeat(42)}A=`,
         1: 'anything',
         'tls.crt': '-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n',
@@ -75,7 +77,7 @@ describe('cacheTransform', () => {
     const invalidKeys = (labels: Record<string, string>) =>
       (transform(Builtin.Secret)(buildObject(Builtin.Secret, 's', { data, metadata: { labels } })) as CachedSecret)
         .invalidKeys;
-    expect(invalidKeys({})).toEqual(['1', 'end', 'two', 'nul', 'empty', 'tls.key']);
+    expect(invalidKeys({})).toEqual(['1', 'end', 'two', 'nul', 'empty', 'bom', 'latin1', 'tls.key']);
     expect(invalidKeys({ [Label.managedBy]: MANAGED_BY })).toBeUndefined();
   });
 

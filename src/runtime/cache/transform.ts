@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import type { V1ContainerStatus, V1Container } from '@kubernetes/client-node';
 import {
   Builtin,
@@ -25,9 +26,10 @@ import {
   type CachedPod,
   type CachedJob,
 } from '../../machines/engine/render-context.ts';
-import { extractCertificates, extractPemBlocks, isPem } from '../../machines/engine/secret-template.ts';
+import { checkCABundle, readPem } from '../../kube/pem.ts';
+import { isPem } from '../../machines/engine/secret-template.ts';
 import { canonicalIPAddress } from '../../kube/ip-address.ts';
-import { certificateIDsByKey, findCADefect, parseTlsSecretData } from './certificates.ts';
+import { certificateIDsByKey, parseTlsSecretData } from './certificates.ts';
 import { listFieldWriters } from '../history/changes.ts';
 import { truncateName, trimMetadata } from './trim-metadata.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
@@ -278,9 +280,10 @@ function trimSecret(
   const { apiVersion, kind, metadata, type, immutable } = trimMetadata(operator, secret);
   const externalWriteTime = isManaged ? lastExternalDataWriteTime(operator, secret) : undefined;
   const isUserProvided = !isManaged || externalWriteTime !== undefined;
-  const invalidKeys = isUserProvided
-    ? keys.filter((key) => data[key] !== undefined && !isValidSecretValue(key, data[key], isManaged))
-    : [];
+  const pemFindings = isManaged ? {} : checkPemValues(data);
+  const isValid = (key: string, value: string): boolean =>
+    !isManaged && pemKeyPattern.test(key) ? pemFindings[key]?.defect === undefined : isValidSecretValue(key, value);
+  const invalidKeys = isUserProvided ? keys.filter((key) => data[key] !== undefined && !isValid(key, data[key])) : [];
   return {
     apiVersion,
     kind,
@@ -289,6 +292,7 @@ function trimSecret(
     ...(immutable === true ? { immutable } : {}),
     ...digestValues(secret, data, digest),
     ...(invalidKeys.length === 0 ? {} : { invalidKeys }),
+    ...(Object.keys(pemFindings).length > 0 && { pemFindings }),
     ...parseTransportPorts(data['transport_url']),
     ...omitUndefined(
       isManaged ? parseManagedCertificates(operator, data, keys, metadata) : parseUserCertificates(data),
@@ -310,13 +314,24 @@ function parseTransportPorts(value: string | undefined): Pick<CachedSecret, 'tra
 }
 
 type CachedCertificates = {
-  readonly [Key in 'certificates' | 'certificateIDs' | 'caDefect']?: CachedSecret[Key] | undefined;
+  readonly [Key in 'certificates' | 'certificateIDs']?: CachedSecret[Key] | undefined;
 };
 
 function parseUserCertificates(data: Readonly<Record<string, string>>): CachedCertificates {
-  return 'tls.crt' in data || 'ca.crt' in data
-    ? { certificates: parseTlsSecretData(data), caDefect: findCADefect(data['ca.crt']) }
-    : {};
+  return 'tls.crt' in data || 'ca.crt' in data ? { certificates: parseTlsSecretData(data) } : {};
+}
+
+const pemKeyPattern = /^((tls|ca)\.(crt|key)|(public|private)\.pem)$/;
+
+/** Returns the problems of the certificates and keys in a user-provided Secret, by key. */
+function checkPemValues(data: Readonly<Record<string, string>>): NonNullable<CachedSecret['pemFindings']> {
+  const entries = Object.entries(data).flatMap(([key, value]) => {
+    if (!pemKeyPattern.test(key)) return [];
+    const text = Buffer.from(value, 'base64').toString();
+    const findings = key === 'ca.crt' ? checkCABundle(text) : omitUndefined({ defect: readPem(text).defect });
+    return Object.keys(findings).length === 0 ? [] : [[key, findings] as const];
+  });
+  return Object.fromEntries(entries);
 }
 
 /**
@@ -355,14 +370,12 @@ function selectSecretKeys(names: readonly string[]): readonly string[] {
  * Returns true if a base64-encoded Secret value has the right format for its key. TLS keys and certificates must be
  * PEM. Numeric key names must hold a 32-byte Fernet key. All other values must be one line of text.
  */
-function isValidSecretValue(key: string, value: string, isManaged: boolean): boolean {
-  const text = Buffer.from(value, 'base64').toString();
-  if (/^((tls|ca)\.(crt|key)|(public|private)\.pem)$/.test(key)) {
-    if (isManaged) return isPem(text);
-    // Other tools add comments, blank lines and Windows line endings.
-    return key === 'ca.crt' ? extractCertificates(text) !== '' : extractPemBlocks(text).length > 0;
-  }
-  return (/^-?[0-9]+$/.test(key) ? /^[-\w]{43}=$/ : /^[^\r\n\0]+$/).test(text);
+function isValidSecretValue(key: string, value: string): boolean {
+  const bytes = Buffer.from(value, 'base64');
+  const text = bytes.toString();
+  if (pemKeyPattern.test(key)) return isPem(text);
+  // A byte order mark would become part of a password, and decoding would replace the bytes of another encoding.
+  return isUtf8(bytes) && (/^-?[0-9]+$/.test(key) ? /^[-\w]{43}=$/ : /^(?!\uFEFF)[^\r\n\0]+$/).test(text);
 }
 
 function trimPod(operator: OperatorDefinition, pod: KubeObject & Pick<Pod, 'spec' | 'status'>): CachedPod {

@@ -1,3 +1,4 @@
+import { rootCertificates } from 'node:tls';
 import {
   withInvalidCases,
   nestAtPath,
@@ -138,6 +139,8 @@ export function certificateOptionCases(required: object): FieldValidationCases {
 
 const pem = (label: string): string => `-----BEGIN ${label}-----\nAAAA\n-----END ${label}-----\n`;
 
+const certificate = `${rootCertificates[0]?.trim()}\n`;
+
 const tlsField = (field: string) => ({
   path: `tls.${field}`,
   toSpec: (value: unknown) => ({ tls: { caSecretName: 'ca', [field]: value } }),
@@ -147,8 +150,11 @@ const caBundleCases = (field: string): FieldValidationCases =>
   stringFieldCases(
     tlsField(field),
     32_768,
-    ['', 'AAAA', pem('CERTIFICATE').trim(), pem('CERTIFICATE') + pem('PRIVATE KEY')],
-    { typical: pem('CERTIFICATE'), boundary: pem('CERTIFICATE').repeat(500) },
+    ['', 'AAAA', certificate + certificate.slice(0, -20), certificate + pem('PRIVATE KEY'), pem('X509 CRL') + certificate],
+    {
+      typical: `\uFEFF# ------ Root-CA ------\n${certificate}\nBag Attributes\n${certificate.trim()}`.replaceAll('\n', '\r\n  '),
+      boundary: certificate.repeat(Math.floor(32_768 / certificate.length)),
+    },
   );
 
 const referenceCases = (path: string, defaultName: string): FieldValidationCases =>

@@ -1,4 +1,5 @@
 /** The test cases for the Ceph fields. `withCephIfUsed` adds a valid `ceph` to each case that needs one. */
+import { rootCertificates } from 'node:tls';
 import { testCeph } from '../../support/ceph.ts';
 import {
   celRuleMatching,
@@ -106,7 +107,7 @@ export const glanceStorageCases: Readonly<Record<string, FieldValidationCases>> 
 };
 
 const publicURL = 'https://rgw.example.org';
-const caBundle = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n';
+const [caBundle] = rootCertificates;
 const invalidGatewayUrls = ['', 'rgw.example.org', 'https://rgw.example.org/swift/v1', 'https://user:secret@rgw'];
 
 export const objectStoreCases: FieldValidationCases = {

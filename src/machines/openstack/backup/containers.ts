@@ -27,6 +27,7 @@ export function s3Credentials<Spec extends CommonSpec>(): ManagedResource<Spec>[
         name: (_, scope) => getStorage(scope).s3?.secretName,
         key,
         field: 'storage.s3.secretName',
+        hasOptionalCA: key === 'accessKeyID',
       }),
   );
   return [...keys, ...httpProxyCredentials<Spec>((scope) => getStorage(scope).s3 && getHttpProxy(scope))];

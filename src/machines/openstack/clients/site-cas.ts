@@ -36,19 +36,14 @@ export function caBundleFiles({ cr }: Scope): FileTemplates {
   return { [caBundleKey]: [header, { secret, key: 'ca.crt', providedBy: 'user', encoding: 'certificates' }] };
 }
 
-const defects = {
-  PrivateKey: 'contains a private key. Store only CA certificates',
-  DamagedCertificate: "contains a damaged certificate. Check each one with 'openssl x509 -noout'",
-};
-
 const source = userSecret<unknown>({ id: `${id}-source`, name: (_, { cr }) => secretNameOf(cr), key: 'ca.crt', field });
 
-/** The user's Secret. One damaged certificate would make OpenSSL reject the whole file, including the public CAs. */
+/** The user's Secret. A private key in it is an error. */
 export const caBundleSource = withReport(source, ({ cr, lookup, namespace }) => {
   const name = secretNameOf(cr);
-  const defect = name && lookup.get(Builtin.Secret, { namespace, name })?.caDefect;
-  if (!defect) return undefined;
-  const message = `Secret/${name} (spec.${field}): the key 'ca.crt' ${defects[defect]}`;
+  const findings = name && lookup.get(Builtin.Secret, { namespace, name })?.pemFindings?.['ca.crt'];
+  if (!findings || !findings.hasPrivateKey || findings.omission === undefined) return undefined;
+  const message = `Secret/${name} (spec.${field}): the key 'ca.crt' ${findings.omission}`;
   return { health: 'blocked', stalled: true, reason: 'SecretInvalid', message, impact: { completed: false } };
 });
 

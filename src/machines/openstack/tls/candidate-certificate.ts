@@ -176,9 +176,11 @@ function candidateFromCertManager(scope: RenderContext<TlsSpec>, dnsNames: reado
       return `the certificate lacks the required names ${missingList}. Its names are: ${actualList}`;
     if (trusted.some(({ pem }) => pem === chain.at(-1)?.pem)) return validateCertificatePath(chain[0]!, chain.slice(1));
     const issuer = chain.at(-1)?.issuer;
+    const defect = getCachedSecret(scope, caSecretName)?.pemFindings?.['ca.crt']?.defect;
+    if (caSecretName !== name && defect !== undefined) return `the key 'ca.crt' of Secret/${caSecretName} ${defect}`;
     return caSecretName === name
       ? `the certificate is signed by the CA '${issuer}', but the certificate's Secret lacks that CA. Store the CA certificate in the key 'ca.crt' of a Secret, and set spec.tls.caSecretName to the name of that Secret`
-      : `the certificate is signed by the CA '${issuer}', which is missing from the key 'ca.crt' of Secret/${caSecretName}`;
+      : `the certificate is signed by the CA '${issuer}', which is missing from the key 'ca.crt' of Secret/${caSecretName}. That key can hold 8 KiB of certificates`;
   };
   const problem = findCertificateProblem(scope, name, 'issued by cert-manager', chain, validateCertificate());
   return {
@@ -244,18 +246,19 @@ function findCertificateProblem(
     involvedObject,
     stalled: true,
   });
+  const [certificateDefect, keyDefect, caDefect] = ['tls.crt', 'tls.key', 'ca.crt'].map((key) => {
+    const defect = secret.pemFindings?.[key]?.defect;
+    return defect && `the key '${key}' ${defect}`;
+  });
   if (chain.length === 0)
-    return invalid("the key 'tls.crt' must contain PEM-encoded certificates of at most 8 KiB in total");
-  const isNotPem = (key: string): boolean => secret.invalidKeys?.includes(key) === true;
-  if (secret.certificates?.hasMatchingKey !== true) {
     return invalid(
-      isNotPem('tls.key')
-        ? "the key 'tls.key' must contain an unencrypted private key in PEM format"
-        : "the key 'tls.key' does not match the first certificate in 'tls.crt'",
+      certificateDefect ?? "the key 'tls.crt' must contain undamaged PEM-encoded certificates of at most 8 KiB in total",
     );
-  }
-  if (validationError !== undefined && isNotPem('ca.crt') && secret.certificates.caCertificates.length === 0)
-    return invalid(`the Secret key 'ca.crt' contains no certificates in PEM format, and ${validationError}`);
+  if (secret.certificates?.hasMatchingKey !== true)
+    return invalid(
+      keyDefect ?? "the key 'tls.key' does not match the first certificate in 'tls.crt', or has a passphrase",
+    );
+  if (validationError !== undefined && caDefect !== undefined) return invalid(`${validationError}. Also, ${caDefect}`);
   const expiry = chainExpiry(chain, apiCertificateLifetime(scope));
   if (expiry !== undefined && expiry.expiresAt <= scope.now)
     return {

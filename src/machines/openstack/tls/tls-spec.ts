@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { checkCABundle } from '../../../kube/pem.ts';
 import {
   celValidations,
   dnsNameField,
@@ -35,11 +36,21 @@ export const caSecretNameField = secretNameField()
     'Name of a Secret that contains your own CA. If issuerRef is omitted, the operator signs the API certificates with the `tls.crt` and `tls.key` in this Secret. If issuerRef is set, you need this Secret only if the issuer does not provide its CA certificate. In that case, put the CA certificate in the key `ca.crt`.',
   );
 
+/** Any text without a BEGIN or END line. */
+const comment = '([^-]|-{1,4}[^-]|-{5,}[^-BE])*';
+const label = '(TRUSTED |X509 )?CERTIFICATE-----';
+
+/** The API server rejects a private key, so that it reaches no status. Read the value with `kube/pem.ts`. */
 export const pemBundleField = patternStringField(
   32_768,
-  /^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$/,
-  'a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key',
-).optional();
+  new RegExp(`^${comment}(-----BEGIN ${label}[A-Za-z0-9+/=\\s]+-----END ${label}${comment})+$`),
+  'a CA bundle must contain complete PEM-encoded certificates, and no other block such as a private key',
+)
+  .superRefine((text, context) => {
+    const { defect, omission } = checkCABundle(text);
+    if (defect ?? omission) context.addIssue(`the CA bundle ${defect ?? omission}`);
+  })
+  .optional();
 
 const addressMessage = 'the value must be an IP address or a DNS name, without a scheme or a port';
 

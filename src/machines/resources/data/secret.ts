@@ -443,6 +443,8 @@ export function userSecret<Spec>(options: {
   readonly key: string;
   /** Set if the value of a key that is not in `userSecretKeys` must also be one line of text. */
   readonly isOneLine?: true;
+  /** Set if the Secret may also have CA certificates in the key `ca.crt`. */
+  readonly hasOptionalCA?: boolean;
   /** The path of the spec field that names the Secret, for messages. */
   readonly field: string;
 }): ManagedResource<Spec> {
@@ -471,14 +473,21 @@ export function userSecret<Spec>(options: {
           : blocked('SecretNotFound', ` does not exist. Create it with the key '${options.key}'`);
       if (live.digests[options.key] === undefined)
         return blocked('SecretKeyNotFound', ` has no key '${options.key}'. Add the key to the Secret`);
-      if (hasKnownFormat && live.invalidKeys?.includes(options.key) === true) {
+      const keys = [...(hasKnownFormat ? [options.key] : []), ...(options.hasOptionalCA ? ['ca.crt'] : [])];
+      const invalidKey = keys.find((key) => live.invalidKeys?.includes(key));
+      if (invalidKey !== undefined) {
         const problem =
-          options.key === 'ca.crt' || options.key.endsWith('.pem')
-            ? `is not in PEM format, or is truncated. Store the complete ${options.key === 'ca.crt' ? 'certificates' : 'key'} with the BEGIN and END lines`
-            : 'is empty or contains a line break. Store the value without a trailing newline, for example with printf or echo -n';
-        return { ...blocked('SecretInvalid', `: the key '${options.key}' ${problem}`), stalled: true };
+          live.pemFindings?.[invalidKey]?.defect ??
+          'is empty, contains a line break or is not UTF-8 text. Store the value without a trailing newline or a byte order mark, for example with printf or echo -n';
+        return { ...blocked('SecretInvalid', `: the key '${invalidKey}' ${problem}`), stalled: true };
       }
-      return { ...completedAs('Exists', `Secret/${name} has the key '${options.key}'`), involvedObject };
+      const omission = keys.includes('ca.crt') ? live.pemFindings?.['ca.crt']?.omission : undefined;
+      const message = `The operator ignores a part of Secret/${name} (spec.${options.field}): the key 'ca.crt' ${omission}`;
+      return {
+        ...completedAs('Exists', `Secret/${name} has the key '${options.key}'`),
+        involvedObject,
+        ...(omission !== undefined && { events: [{ type: 'Warning', reason: 'PEMBlockIgnored', message }] }),
+      };
     },
   };
 }

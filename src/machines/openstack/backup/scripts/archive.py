@@ -15,8 +15,10 @@ import hmac
 import io
 import json
 import os
+import re
 import shutil
 import sys
+import tempfile
 import zlib
 from collections.abc import Callable, Iterator
 from contextlib import closing, suppress
@@ -50,6 +52,11 @@ AGE_VERSION = b"age-encryption.org/v1"
 
 backup = json.loads(os.environ["BACKUP"])
 secrets, work = Path(os.environ["SECRETS"]), Path(os.environ["WORK"])
+
+
+def read_pem(path: Path) -> bytes:
+    """Returns each BEGIN line, END line and word on its own line. OpenSSL silently skips an indented block."""
+    return b"".join(word + b"\n" for word in re.findall(rb"-----[A-Z0-9 ]+-----|[A-Za-z0-9+/=]+", path.read_bytes()))
 
 
 class VolumeStorage:
@@ -94,7 +101,11 @@ class S3Storage:
             login = ":".join(quote((secrets / "proxy" / key).read_bytes(), safe="") for key in ("username", "password"))
             for variable in ("http_proxy", "https_proxy"):
                 os.environ[variable] = os.environ[variable].replace("://", f"://{login}@")
-        ca_file = secrets / "s3/ca.crt"
+        ca_file = None
+        if (secrets / "s3/ca.crt").exists():
+            with tempfile.NamedTemporaryFile(delete=False) as file:
+                file.write(read_pem(secrets / "s3/ca.crt"))
+            ca_file = file.name
         self.bucket, self.prefix = bucket, prefix and prefix + "/"
         self.client = boto3.client(
             "s3",
@@ -102,7 +113,7 @@ class S3Storage:
             region_name=region,
             aws_access_key_id=(secrets / "s3/accessKeyID").read_text(),
             aws_secret_access_key=(secrets / "s3/secretAccessKey").read_text(),
-            verify=str(ca_file) if ca_file.exists() else None,  # With True, boto3 ignores REQUESTS_CA_BUNDLE.
+            verify=ca_file,  # With True, boto3 ignores REQUESTS_CA_BUNDLE.
             config=Config(s3={"addressing_style": "path"}, connect_timeout=10, retries={"mode": "standard"}),
         )
 
@@ -305,7 +316,7 @@ def build_check_result(manifest: Any, keys: Any, public_key: Any) -> dict[str, A
 def read_upload_keys() -> tuple[Any, bytes]:
     """Returns the public key and the authentication key. A mismatch must not stay unnoticed until a restore."""
     try:
-        public_key = serialization.load_pem_public_key((secrets / "encryption/public.pem").read_bytes())
+        public_key = serialization.load_pem_public_key(read_pem(secrets / "encryption/public.pem"))
     except ValueError:
         public_key = None
     if not isinstance(public_key, rsa.RSAPublicKey) or not 2048 <= public_key.key_size <= 4096:
@@ -567,7 +578,7 @@ def read_dump(manifest: Any, private_key: Any, output: Any) -> tuple[str, int]:
 
 def read_private_key() -> Any:
     try:
-        return serialization.load_pem_private_key((secrets / "encryption/private.pem").read_bytes(), None)
+        return serialization.load_pem_private_key(read_pem(secrets / "encryption/private.pem"), None)
     except (ValueError, TypeError):
         sys.exit("private.pem must be a private key without a passphrase.")
 

@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { createTestCa } from '../../../../../test/support/certificates.ts';
 import {
   createIdentitySecret,
   identitySecretData,
@@ -111,10 +112,8 @@ describe('LDAP and OpenID Connect', () => {
   });
 
   it('take only the certificates from a CA bundle, and keep them if the bundle is truncated', async () => {
-    const { deploy, setSecret, readFile, waitForReason } = await startFixture();
-    const [certificate, key] = ['CERTIFICATE', 'PRIVATE KEY'].map(
-      (label) => `-----BEGIN ${label}-----\nQUJD\nREVG\n-----END ${label}-----\n`,
-    );
+    const { cluster, deploy, setSecret, readFile, waitForReason } = await startFixture();
+    const { certificate, key } = await createTestCa();
     const bundle = `\uFEFF# Root-CA\n${certificate}\n${key}subject=CN = Issuing CA\n${certificate}`.replaceAll(
       '\n',
       '\r\n',
@@ -122,6 +121,9 @@ describe('LDAP and OpenID Connect', () => {
     await setSecret({ 'ca.crt': bundle });
     const ca = { caSecretName: 'identity' };
     await deploy({ ldap: [{ ...testDirectory, ...ca, allowUnencrypted: false }], oidc: { ...testProvider, ...ca } });
+    const events = JSON.stringify(cluster.world.api.store.list(Builtin.Event, namespace));
+    expect(events).toContain("'ca.crt' contains a private key in block 2");
+    expect(events).not.toContain(key.split('\n')[1]);
     await setSecret({ 'ca.crt': bundle.slice(0, -20) });
     await waitForReason('Ready', 'SecretInvalid');
     for (const file of ['ldap-ca.pem', 'oidc-ca.pem']) expect(readFile(file)).toBe(`${certificate}${certificate}`);

@@ -1,6 +1,7 @@
 /** Registers an existing Ceph RGW in the catalog, and checks that it accepts Keystone tokens (ADR 23). */
 
 import * as z from 'zod';
+import { extractCertificates } from '../../../../kube/pem.ts';
 import type { FileTemplates } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { hasJobFailed } from '../../../engine/status/severity.ts';
@@ -139,7 +140,7 @@ export const objectStoreCheck: IdentityCheck<Spec> = {
               url: endpointsOf(objectStore).url,
               user: objectStoreCheckName,
               project: objectStoreUser,
-              ca: objectStore.caBundle,
+              ca: objectStore.caBundle && extractCertificates(objectStore.caBundle),
             }),
           ],
         ],

@@ -1,4 +1,5 @@
 import { Argument, Option } from 'commander';
+import { extractCertificates } from '../../../../kube/pem.ts';
 import type { StoredResource } from '../../../../machines/engine/status/stored-status.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../../kube/sanitize.ts';
@@ -235,7 +236,7 @@ function buildVerifyJob(
     cleanupBefore: cleanupCutoffMs / 1000,
     password: `Secret/${keystoneAdminPasswordRef(keystone.summary.name, spec).secret}`,
     services: listServices(all).flatMap(({ catalogType }) => catalogType ?? []),
-    objectStore: spec.objectStore && { ca: spec.objectStore.caBundle },
+    objectStore: spec.objectStore && { ca: spec.objectStore.caBundle && extractCertificates(spec.objectStore.caBundle) },
     steps: listServiceSteps(all, keystone.summary.name),
     ssh: ssh && { image, network },
   };
