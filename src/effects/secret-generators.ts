@@ -107,7 +107,10 @@ function generateValue(
     case 'certificate': {
       const { privateKey, request, issuer: by } = generator;
       const signer = by === undefined ? undefined : (sourceData[by.name] ?? {});
-      const issuer = signer && { certificate: extractCertificates(decodeBase64(signer['tls.crt'])), key: decodePem(signer['tls.key']) };
+      const issuer = signer && {
+        certificate: extractCertificates(decodeBase64(signer['tls.crt'])),
+        key: decodePem(signer['tls.key']),
+      };
       return issueCertificate(decodeBase64(generated[privateKey]), request, random, issuer);
     }
   }

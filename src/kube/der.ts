@@ -22,7 +22,8 @@ export function readElements(der: Buffer = Buffer.alloc(0)): Element[] {
 
 export const toNumber = (bytes: Buffer): number => bytes.reduce((sum, byte) => sum * 256 + byte, 0);
 export const childrenOf = (element: Element | undefined): Element[] => readElements(element?.content);
-export const findChild = (element: Element | undefined, tag: number) => childrenOf(element).find((each) => each.tag === tag);
+export const findChild = (element: Element | undefined, tag: number) =>
+  childrenOf(element).find((each) => each.tag === tag);
 
 export function formatOid(element: Element | undefined): string {
   const arcs = [0];

@@ -221,9 +221,9 @@ describe('the Job that assigns availability zones', () => {
       const membership = { aggregates: [other], resource_provider_generation: 0 };
       await placement.request('PUT', `/resource_providers/${id}/aggregates`, membership);
     }
-    aggregates = [{ id: 1, uuid: zone, name: 'node-groups-a', hosts: ['one', 'two'] }];
+    aggregates = [{ id: 1, uuid: zone, name: 'node-groups-Hall 2', hosts: ['one', 'two'] }];
     for (const _ of ['once', 'again'])
-      expect(await runJob(assignZonesScript, { ZONES: 'one=a two=a outside=' })).toMatchObject({
+      expect(await runJob(assignZonesScript, { ZONES: 'idle= one=Hall 2 two=Hall 2 outside=' })).toMatchObject({
         code: 0,
         retained: [],
       });

@@ -35,7 +35,6 @@ export function withoutCelRules(field: z.ZodString): z.ZodString {
   return field.meta({ 'x-kubernetes-validations': undefined });
 }
 
-
 /** Removes the dot that ends an absolute DNS name. Certificates, routes and the Host header do not have it. */
 export const withoutTrailingDot = (host: string): string => host.replace(/\.$/, '');
 

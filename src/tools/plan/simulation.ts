@@ -77,7 +77,13 @@ const maxRunMs = 7 * 86_400_000;
 const maxWritesPerObject = 1000;
 
 /** The Events that report an ignored request or a side effect, although the resource becomes Ready. */
-const reportedReasons = new Set(['UnknownRotation', 'InvalidAnnotation', 'CleanUpSkipped', 'SecretRegenerated', 'PEMBlockIgnored']);
+const reportedReasons = new Set([
+  'UnknownRotation',
+  'InvalidAnnotation',
+  'CleanUpSkipped',
+  'SecretRegenerated',
+  'PEMBlockIgnored',
+]);
 
 /** The real controller in a simulated copy of a cluster, on virtual time. Call `stop` when you are done. */
 export class Simulation {

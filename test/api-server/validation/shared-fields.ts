@@ -150,9 +150,18 @@ const caBundleCases = (field: string): FieldValidationCases =>
   stringFieldCases(
     tlsField(field),
     32_768,
-    ['', 'AAAA', certificate + certificate.slice(0, -20), certificate + pem('PRIVATE KEY'), pem('X509 CRL') + certificate],
+    [
+      '',
+      'AAAA',
+      certificate + certificate.slice(0, -20),
+      certificate + pem('PRIVATE KEY'),
+      pem('X509 CRL') + certificate,
+    ],
     {
-      typical: `\uFEFF# ------ Root-CA ------\n${certificate}\nBag Attributes\n${certificate.trim()}`.replaceAll('\n', '\r\n  '),
+      typical: `\uFEFF# ------ Root-CA ------\n${certificate}\nBag Attributes\n${certificate.trim()}`.replaceAll(
+        '\n',
+        '\r\n  ',
+      ),
       boundary: certificate.repeat(Math.floor(32_768 / certificate.length)),
     },
   );

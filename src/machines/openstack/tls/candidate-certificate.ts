@@ -252,7 +252,8 @@ function findCertificateProblem(
   });
   if (chain.length === 0)
     return invalid(
-      certificateDefect ?? "the key 'tls.crt' must contain undamaged PEM-encoded certificates of at most 8 KiB in total",
+      certificateDefect ??
+        "the key 'tls.crt' must contain undamaged PEM-encoded certificates of at most 8 KiB in total",
     );
   if (secret.certificates?.hasMatchingKey !== true)
     return invalid(

@@ -629,18 +629,18 @@ spec:
                       description: PEM-encoded CA certificates that this service and its clients trust. So that clients can always connect, the API starts to serve a new certificate only if a CA in this bundle signed it. Defaults to the CA that signed the API certificate.
                       type: string
                       maxLength: 32768
-                      pattern: ^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$
+                      pattern: ^([^-]|-{1,4}[^-]|-{5,}[^-BE])*(-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END (TRUSTED |X509 )?CERTIFICATE-----([^-]|-{1,4}[^-]|-{5,}[^-BE])*)+$
                       x-kubernetes-validations:
-                        - rule: self.matches(r'^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$')
-                          message: a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key
+                        - rule: self.matches(r'^([^-]|-{1,4}[^-]|-{5,}[^-BE])*(-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END (TRUSTED |X509 )?CERTIFICATE-----([^-]|-{1,4}[^-]|-{5,}[^-BE])*)+$')
+                          message: a CA bundle must contain complete PEM-encoded certificates, and no other block such as a private key
                     nextCABundle:
                       description: Additional PEM-encoded CA certificates that this service trusts. To rotate the CA, first add the new CA to this field on every service. After the Pods have restarted, move the new CA to tls.caBundle. The APIs can then serve certificates that the new CA signed.
                       type: string
                       maxLength: 32768
-                      pattern: ^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$
+                      pattern: ^([^-]|-{1,4}[^-]|-{5,}[^-BE])*(-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END (TRUSTED |X509 )?CERTIFICATE-----([^-]|-{1,4}[^-]|-{5,}[^-BE])*)+$
                       x-kubernetes-validations:
-                        - rule: self.matches(r'^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$')
-                          message: a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key
+                        - rule: self.matches(r'^([^-]|-{1,4}[^-]|-{5,}[^-BE])*(-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END (TRUSTED |X509 )?CERTIFICATE-----([^-]|-{1,4}[^-]|-{5,}[^-BE])*)+$')
+                          message: a CA bundle must contain complete PEM-encoded certificates, and no other block such as a private key
                     hosts:
                       description: DNS names and IP addresses that the certificate contains in addition to the name of the API's Service.
                       maxItems: 24
@@ -648,10 +648,10 @@ spec:
                       items:
                         type: string
                         maxLength: 253
-                        pattern: ^[a-z0-9:]([-a-z0-9.:]*[a-z0-9:])?$
+                        pattern: ^[A-Za-z0-9:]([-A-Za-z0-9.:]*[A-Za-z0-9:])?\.?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^[a-z0-9:]([-a-z0-9.:]*[a-z0-9:])?$')
-                            message: the value must be an IP address or a lowercase DNS name, without a scheme or a port
+                          - rule: self.matches(r'^[A-Za-z0-9:]([-A-Za-z0-9.:]*[A-Za-z0-9:])?\.?$')
+                            message: the value must be an IP address or a DNS name, without a scheme or a port
                     passthrough:
                       description: Whether clients of spec.publicEndpoint see the certificate of the API, because no proxy terminates TLS. A generated clouds.yaml then refers to its CA. Defaults to false.
                       type: boolean
@@ -692,9 +692,9 @@ spec:
                     url:
                       type: string
                       maxLength: 253
-                      pattern: ^http:\/\/[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3})$
+                      pattern: ^http:\/\/[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3})$
                       x-kubernetes-validations:
-                        - rule: self.matches(r'^http:\/\/[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3})$')
+                        - rule: self.matches(r'^http:\/\/[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3})$')
                           message: url must have the form http://HOST:PORT, with a port below 65000. For credentials, set secretName
                       description: URL of the proxy for both HTTP and HTTPS requests, such as http://proxy.example.org:3128.
                     noProxy:
@@ -704,9 +704,9 @@ spec:
                       items:
                         type: string
                         maxLength: 253
-                        pattern: ^\.?[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?$
+                        pattern: ^\.?[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^\.?[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?$')
+                          - rule: self.matches(r'^\.?[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?$')
                             message: each entry of noProxy must be a hostname, a domain such as .example.org or an IPv4 address, without a wildcard, port or prefix length
                     secretName:
                       description: Name of a Secret with the keys `username` and `password`, for basic authentication to the proxy.

@@ -497,9 +497,9 @@ spec:
                     host:
                       type: string
                       maxLength: 253
-                      pattern: ^[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?$
+                      pattern: ^[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?$
                       x-kubernetes-validations:
-                        - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?$')
+                        - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?$')
                           message: host must be a hostname or an IPv4 address without a port, such as db.example.org
                       description: Hostname or IPv4 address of the server that accepts writes. The server's certificate must contain it. A change must be confirmed with the openstack.k8s.io/accept-data annotation.
                     port:

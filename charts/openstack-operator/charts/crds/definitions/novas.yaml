@@ -651,18 +651,18 @@ spec:
                       description: PEM-encoded CA certificates that this service and its clients trust. So that clients can always connect, the API starts to serve a new certificate only if a CA in this bundle signed it. Defaults to the CA that signed the API certificate.
                       type: string
                       maxLength: 32768
-                      pattern: ^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$
+                      pattern: ^([^-]|-{1,4}[^-]|-{5,}[^-BE])*(-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END (TRUSTED |X509 )?CERTIFICATE-----([^-]|-{1,4}[^-]|-{5,}[^-BE])*)+$
                       x-kubernetes-validations:
-                        - rule: self.matches(r'^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$')
-                          message: a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key
+                        - rule: self.matches(r'^([^-]|-{1,4}[^-]|-{5,}[^-BE])*(-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END (TRUSTED |X509 )?CERTIFICATE-----([^-]|-{1,4}[^-]|-{5,}[^-BE])*)+$')
+                          message: a CA bundle must contain complete PEM-encoded certificates, and no other block such as a private key
                     nextCABundle:
                       description: Additional PEM-encoded CA certificates that this service trusts. To rotate the CA, first add the new CA to this field on every service. After the Pods have restarted, move the new CA to tls.caBundle. The APIs can then serve certificates that the new CA signed.
                       type: string
                       maxLength: 32768
-                      pattern: ^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$
+                      pattern: ^([^-]|-{1,4}[^-]|-{5,}[^-BE])*(-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END (TRUSTED |X509 )?CERTIFICATE-----([^-]|-{1,4}[^-]|-{5,}[^-BE])*)+$
                       x-kubernetes-validations:
-                        - rule: self.matches(r'^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$')
-                          message: a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key
+                        - rule: self.matches(r'^([^-]|-{1,4}[^-]|-{5,}[^-BE])*(-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END (TRUSTED |X509 )?CERTIFICATE-----([^-]|-{1,4}[^-]|-{5,}[^-BE])*)+$')
+                          message: a CA bundle must contain complete PEM-encoded certificates, and no other block such as a private key
                     hosts:
                       description: DNS names and IP addresses that the certificate contains in addition to the name of the API's Service.
                       maxItems: 24
@@ -670,10 +670,10 @@ spec:
                       items:
                         type: string
                         maxLength: 253
-                        pattern: ^[a-z0-9:]([-a-z0-9.:]*[a-z0-9:])?$
+                        pattern: ^[A-Za-z0-9:]([-A-Za-z0-9.:]*[A-Za-z0-9:])?\.?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^[a-z0-9:]([-a-z0-9.:]*[a-z0-9:])?$')
-                            message: the value must be an IP address or a lowercase DNS name, without a scheme or a port
+                          - rule: self.matches(r'^[A-Za-z0-9:]([-A-Za-z0-9.:]*[A-Za-z0-9:])?\.?$')
+                            message: the value must be an IP address or a DNS name, without a scheme or a port
                     passthrough:
                       description: Whether clients of spec.publicEndpoint see the certificate of the API, because no proxy terminates TLS. A generated clouds.yaml then refers to its CA. Defaults to false.
                       type: boolean
@@ -714,9 +714,9 @@ spec:
                     url:
                       type: string
                       maxLength: 253
-                      pattern: ^http:\/\/[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3})$
+                      pattern: ^http:\/\/[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3})$
                       x-kubernetes-validations:
-                        - rule: self.matches(r'^http:\/\/[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3})$')
+                        - rule: self.matches(r'^http:\/\/[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3})$')
                           message: url must have the form http://HOST:PORT, with a port below 65000. For credentials, set secretName
                       description: URL of the proxy for both HTTP and HTTPS requests, such as http://proxy.example.org:3128.
                     noProxy:
@@ -726,9 +726,9 @@ spec:
                       items:
                         type: string
                         maxLength: 253
-                        pattern: ^\.?[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?$
+                        pattern: ^\.?[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^\.?[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?$')
+                          - rule: self.matches(r'^\.?[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?$')
                             message: each entry of noProxy must be a hostname, a domain such as .example.org or an IPv4 address, without a wildcard, port or prefix length
                     secretName:
                       description: Name of a Secret with the keys `username` and `password`, for basic authentication to the proxy.
@@ -923,9 +923,9 @@ spec:
                       items:
                         type: string
                         maxLength: 253
-                        pattern: ^([-a-z0-9]+=)?(v[12]:[0-9.]+|(v[12]:)?\[[0-9a-f:]+\]|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:([0-9.]+|\[[0-9a-f:]+\]):[0-9]{1,5}(\/0)?(,v1:([0-9.]+|\[[0-9a-f:]+\]):[0-9]{1,5}(\/0)?)?\]$
+                        pattern: ^([-A-Za-z0-9]+=)?(v[12]:[0-9.]+|(v[12]:)?\[[0-9A-Fa-f:]+\]|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:([0-9.]+|\[[0-9A-Fa-f:]+\]):[0-9]{1,5}(\/0)?(,v1:([0-9.]+|\[[0-9A-Fa-f:]+\]):[0-9]{1,5}(\/0)?)?\]$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^([-a-z0-9]+=)?(v[12]:[0-9.]+|(v[12]:)?\[[0-9a-f:]+\]|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:([0-9.]+|\[[0-9a-f:]+\]):[0-9]{1,5}(\/0)?(,v1:([0-9.]+|\[[0-9a-f:]+\]):[0-9]{1,5}(\/0)?)?\]$')
+                          - rule: self.matches(r'^([-A-Za-z0-9]+=)?(v[12]:[0-9.]+|(v[12]:)?\[[0-9A-Fa-f:]+\]|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:([0-9.]+|\[[0-9A-Fa-f:]+\]):[0-9]{1,5}(\/0)?(,v1:([0-9.]+|\[[0-9A-Fa-f:]+\]):[0-9]{1,5}(\/0)?)?\]$')
                             message: "each entry must be one monitor: a hostname or an IP address with an optional port, such as 10.0.0.1, [fd00::1] or v2:10.0.0.1:3300"
                   required:
                     - fsid
@@ -1058,10 +1058,10 @@ spec:
                         description: Nova availability zone of the nodes. Nova refuses to change the zone of a host that has instances. Defaults to the zone nova.
                         type: string
                         maxLength: 63
-                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_. ]*[A-Za-z0-9])?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$')
-                            message: availabilityZone must contain only letters, digits, hyphens, underscores and dots, such as zone-a
+                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_. ]*[A-Za-z0-9])?$')
+                            message: availabilityZone must contain only letters, digits, spaces, hyphens, underscores and dots, such as zone-a
                       resources:
                         x-kubernetes-validations:
                           - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
@@ -1365,13 +1365,20 @@ spec:
                       description: Whether housekeeping runs. Defaults to true.
                       type: boolean
                     schedule:
-                      description: Start times, as a cron expression in UTC. Defaults to 0 3 * * *.
+                      description: Start times, as a cron expression such as 0 2 * * SUN or @daily. Defaults to 0 3 * * *.
                       type: string
                       maxLength: 100
-                      pattern: ^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$
                       x-kubernetes-validations:
-                        - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
-                          message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
+                        - rule: self.matches(r'(?i)^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|([*]|[0-5]?[0-9])([-,]([0-5]?[0-9])|,[*]|\/[1-9][0-9]?)* +([*]|[01]?[0-9]|2[0-3])([-,]([01]?[0-9]|2[0-3])|,[*]|\/[1-9][0-9]?)* +([?]|([*]|0?[1-9]|[12][0-9]|3[01])([-,](0?[1-9]|[12][0-9]|3[01])|,[*]|\/[1-9][0-9]?)*) +([*]|0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-,](0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)|,[*]|\/[1-9][0-9]?)* +([?]|([*]|[0-7]|sun|mon|tue|wed|thu|fri|sat)([-,]([0-7]|sun|mon|tue|wed|thu|fri|sat)|,[*]|\/[1-9][0-9]?)*))$')
+                          message: schedule must be a cron expression with five fields (minute, hour, day of month, month, day of week), such as 0 2 * * SUN, or one of @hourly, @daily, @weekly, @monthly and @yearly. For a local time, set timeZone
+                    timeZone:
+                      description: Time zone of the schedule, such as Europe/Berlin. A time that daylight saving skips moves to the end of the gap, and a repeated time of day runs once. Defaults to UTC.
+                      type: string
+                      maxLength: 64
+                      pattern: ^[A-Za-z][-+\w/]*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[A-Za-z][-+\w/]*$')
+                          message: timeZone must be a name from the tz database, such as Europe/Berlin
                     retention:
                       type: string
                       maxLength: 16

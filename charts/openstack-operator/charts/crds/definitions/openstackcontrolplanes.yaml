@@ -91,10 +91,10 @@ spec:
                   description: OpenStack region in which the service endpoints are registered. Immutable once Keystone has its catalog. Defaults to RegionOne.
                   type: string
                   maxLength: 64
-                  pattern: ^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                  pattern: ^[A-Za-z0-9]([A-Za-z0-9_. -]*[A-Za-z0-9])?$
                   x-kubernetes-validations:
-                    - rule: self.matches(r'^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$')
-                      message: region must contain only letters, digits, underscores, dots and hyphens, and must start and end with a letter or digit, such as RegionOne
+                    - rule: self.matches(r'^[A-Za-z0-9]([A-Za-z0-9_. -]*[A-Za-z0-9])?$')
+                      message: region must contain only letters, digits, spaces, underscores, dots and hyphens, and must start and end with a letter or digit, such as RegionOne
                 release:
                   description: OpenStack release of all services. To upgrade OpenStack, set this field to a newer release. If omitted, an existing control plane keeps the release of its last finished upgrade and rolls back an unfinished one, and a new one uses the operator's default release (2026.1 unless the operator runs with the --release flag).
                   type: string
@@ -201,9 +201,9 @@ spec:
                       items:
                         type: string
                         maxLength: 253
-                        pattern: ^([-a-z0-9]+=)?(v[12]:[0-9.]+|(v[12]:)?\[[0-9a-f:]+\]|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:([0-9.]+|\[[0-9a-f:]+\]):[0-9]{1,5}(\/0)?(,v1:([0-9.]+|\[[0-9a-f:]+\]):[0-9]{1,5}(\/0)?)?\]$
+                        pattern: ^([-A-Za-z0-9]+=)?(v[12]:[0-9.]+|(v[12]:)?\[[0-9A-Fa-f:]+\]|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:([0-9.]+|\[[0-9A-Fa-f:]+\]):[0-9]{1,5}(\/0)?(,v1:([0-9.]+|\[[0-9A-Fa-f:]+\]):[0-9]{1,5}(\/0)?)?\]$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^([-a-z0-9]+=)?(v[12]:[0-9.]+|(v[12]:)?\[[0-9a-f:]+\]|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:([0-9.]+|\[[0-9a-f:]+\]):[0-9]{1,5}(\/0)?(,v1:([0-9.]+|\[[0-9a-f:]+\]):[0-9]{1,5}(\/0)?)?\]$')
+                          - rule: self.matches(r'^([-A-Za-z0-9]+=)?(v[12]:[0-9.]+|(v[12]:)?\[[0-9A-Fa-f:]+\]|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:([0-9.]+|\[[0-9A-Fa-f:]+\]):[0-9]{1,5}(\/0)?(,v1:([0-9.]+|\[[0-9A-Fa-f:]+\]):[0-9]{1,5}(\/0)?)?\]$')
                             message: "each entry must be one monitor: a hostname or an IP address with an optional port, such as 10.0.0.1, [fd00::1] or v2:10.0.0.1:3300"
                   required:
                     - fsid
@@ -239,15 +239,15 @@ spec:
                           maxItems: 4
                           type: array
                           x-kubernetes-validations:
-                            - rule: self.all(domain, !isIP(domain))
+                            - rule: self.all(domain, !isIP(domain) && !domain.matches('^[0-9.]+$'))
                               message: domains must not contain an IP address. To reach all APIs at one address, set service.address
                           items:
                             type: string
                             maxLength: 190
-                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            pattern: ^[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?)*\.?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                                message: each entry in endpoints.public.domains and endpoints.public.hosts must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org
+                              - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?)*\.?$')
+                                message: each entry in endpoints.public.domains and endpoints.public.hosts must be a DNS name that contains only letters, digits, hyphens and dots, such as cloud.example.org
                         hosts:
                           maxProperties: 13
                           description: Custom hostnames for individual APIs. Each map key is an API name, such as keystone, and each value is a list of hostnames. For that API, the list replaces the hostnames derived from spec.endpoints.public.domains.
@@ -259,10 +259,10 @@ spec:
                             items:
                               type: string
                               maxLength: 190
-                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                              pattern: ^[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?)*\.?$
                               x-kubernetes-validations:
-                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                                  message: each entry in endpoints.public.domains and endpoints.public.hosts must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org
+                                - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?)*\.?$')
+                                  message: each entry in endpoints.public.domains and endpoints.public.hosts must be a DNS name that contains only letters, digits, hyphens and dots, such as cloud.example.org
                         scheme:
                           description: Scheme of the public API URLs. Defaults to https, except for a Service that leads to the HTTP port of its API.
                           type: string
@@ -367,8 +367,8 @@ spec:
                               type: string
                               maxLength: 253
                               x-kubernetes-validations:
-                                - rule: isIP(self) || self.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?[.])*[a-z]([-a-z0-9]*[a-z0-9])?$')
-                                  message: the value must be an IP address or a lowercase DNS name, without a scheme or a port
+                                - rule: isIP(self) || self.matches('(?i)^([a-z0-9]([-a-z0-9]*[a-z0-9])?[.])*[a-z]([-a-z0-9]*[a-z0-9])?[.]?$')
+                                  message: the value must be an IP address or a DNS name, without a scheme or a port
                             nodePorts:
                               maxProperties: 16
                               description: Fixed node ports by API name, such as keystone. Kubernetes allocates the ports of the other APIs.
@@ -420,9 +420,9 @@ spec:
                     url:
                       type: string
                       maxLength: 253
-                      pattern: ^http:\/\/[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3})$
+                      pattern: ^http:\/\/[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3})$
                       x-kubernetes-validations:
-                        - rule: self.matches(r'^http:\/\/[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3})$')
+                        - rule: self.matches(r'^http:\/\/[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3})$')
                           message: url must have the form http://HOST:PORT, with a port below 65000. For credentials, set secretName
                       description: URL of the proxy for both HTTP and HTTPS requests, such as http://proxy.example.org:3128.
                     noProxy:
@@ -432,9 +432,9 @@ spec:
                       items:
                         type: string
                         maxLength: 253
-                        pattern: ^\.?[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?$
+                        pattern: ^\.?[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^\.?[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?$')
+                          - rule: self.matches(r'^\.?[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?$')
                             message: each entry of noProxy must be a hostname, a domain such as .example.org or an IPv4 address, without a wildcard, port or prefix length
                     secretName:
                       description: Name of a Secret with the keys `username` and `password`, for basic authentication to the proxy.
@@ -689,10 +689,10 @@ spec:
                         description: Availability zone of the nodes in Nova and Neutron. Nova refuses to change the zone of a host that has instances.
                         type: string
                         maxLength: 63
-                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_. ]*[A-Za-z0-9])?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$')
-                            message: availabilityZone must contain only letters, digits, hyphens, underscores and dots, such as zone-a
+                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_. ]*[A-Za-z0-9])?$')
+                            message: availabilityZone must contain only letters, digits, spaces, hyphens, underscores and dots, such as zone-a
                       resources:
                         description: CPU and memory requests and limits of the node agents.
                         type: object
@@ -1330,13 +1330,20 @@ spec:
                       description: Whether housekeeping runs. Defaults to true.
                       type: boolean
                     schedule:
-                      description: Start times, as a cron expression in UTC. Defaults to 0 3 * * *.
+                      description: Start times, as a cron expression such as 0 2 * * SUN or @daily. Defaults to 0 3 * * *.
                       type: string
                       maxLength: 100
-                      pattern: ^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$
                       x-kubernetes-validations:
-                        - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
-                          message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
+                        - rule: self.matches(r'(?i)^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|([*]|[0-5]?[0-9])([-,]([0-5]?[0-9])|,[*]|\/[1-9][0-9]?)* +([*]|[01]?[0-9]|2[0-3])([-,]([01]?[0-9]|2[0-3])|,[*]|\/[1-9][0-9]?)* +([?]|([*]|0?[1-9]|[12][0-9]|3[01])([-,](0?[1-9]|[12][0-9]|3[01])|,[*]|\/[1-9][0-9]?)*) +([*]|0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-,](0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)|,[*]|\/[1-9][0-9]?)* +([?]|([*]|[0-7]|sun|mon|tue|wed|thu|fri|sat)([-,]([0-7]|sun|mon|tue|wed|thu|fri|sat)|,[*]|\/[1-9][0-9]?)*))$')
+                          message: schedule must be a cron expression with five fields (minute, hour, day of month, month, day of week), such as 0 2 * * SUN, or one of @hourly, @daily, @weekly, @monthly and @yearly. For a local time, set timeZone
+                    timeZone:
+                      description: Time zone of the schedule, such as Europe/Berlin. A time that daylight saving skips moves to the end of the gap, and a repeated time of day runs once. Defaults to UTC.
+                      type: string
+                      maxLength: 64
+                      pattern: ^[A-Za-z][-+\w/]*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[A-Za-z][-+\w/]*$')
+                          message: timeZone must be a name from the tz database, such as Europe/Berlin
                     retention:
                       type: string
                       maxLength: 16
@@ -1480,9 +1487,9 @@ spec:
                         host:
                           type: string
                           maxLength: 253
-                          pattern: ^[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?$
+                          pattern: ^[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?$')
+                            - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?$')
                               message: host must be a hostname or an IPv4 address without a port, such as db.example.org
                           description: Hostname or IPv4 address of the server that accepts writes. The server's certificate must contain it. A change must be confirmed with the openstack.k8s.io/accept-data annotation.
                         port:
@@ -2761,10 +2768,10 @@ spec:
                           description: PEM-encoded CA certificates that verify RGW at internalURL. Defaults to the CAs of the image.
                           type: string
                           maxLength: 32768
-                          pattern: ^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$
+                          pattern: ^([^-]|-{1,4}[^-]|-{5,}[^-BE])*(-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END (TRUSTED |X509 )?CERTIFICATE-----([^-]|-{1,4}[^-]|-{5,}[^-BE])*)+$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$')
-                              message: a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key
+                            - rule: self.matches(r'^([^-]|-{1,4}[^-]|-{5,}[^-BE])*(-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END (TRUSTED |X509 )?CERTIFICATE-----([^-]|-{1,4}[^-]|-{5,}[^-BE])*)+$')
+                              message: a CA bundle must contain complete PEM-encoded certificates, and no other block such as a private key
                       required:
                         - publicURL
                     extraConfig:
@@ -2888,13 +2895,20 @@ spec:
                           description: Whether housekeeping runs. Defaults to true.
                           type: boolean
                         schedule:
-                          description: Start times, as a cron expression in UTC. Defaults to 0 3 * * *.
+                          description: Start times, as a cron expression such as 0 2 * * SUN or @daily. Defaults to 0 3 * * *.
                           type: string
                           maxLength: 100
-                          pattern: ^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
-                              message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
+                            - rule: self.matches(r'(?i)^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|([*]|[0-5]?[0-9])([-,]([0-5]?[0-9])|,[*]|\/[1-9][0-9]?)* +([*]|[01]?[0-9]|2[0-3])([-,]([01]?[0-9]|2[0-3])|,[*]|\/[1-9][0-9]?)* +([?]|([*]|0?[1-9]|[12][0-9]|3[01])([-,](0?[1-9]|[12][0-9]|3[01])|,[*]|\/[1-9][0-9]?)*) +([*]|0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-,](0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)|,[*]|\/[1-9][0-9]?)* +([?]|([*]|[0-7]|sun|mon|tue|wed|thu|fri|sat)([-,]([0-7]|sun|mon|tue|wed|thu|fri|sat)|,[*]|\/[1-9][0-9]?)*))$')
+                              message: schedule must be a cron expression with five fields (minute, hour, day of month, month, day of week), such as 0 2 * * SUN, or one of @hourly, @daily, @weekly, @monthly and @yearly. For a local time, set timeZone
+                        timeZone:
+                          description: Time zone of the schedule, such as Europe/Berlin. A time that daylight saving skips moves to the end of the gap, and a repeated time of day runs once. Defaults to UTC.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z][-+\w/]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z][-+\w/]*$')
+                              message: timeZone must be a name from the tz database, such as Europe/Berlin
                         retention:
                           type: string
                           maxLength: 16
@@ -3067,10 +3081,10 @@ spec:
                       items:
                         type: string
                         maxLength: 200
-                        pattern: ^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?(\.[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)+$
+                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9]{0,61}[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]{0,61}[A-Za-z0-9])?)+\.?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?(\.[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)+$')
-                            message: each entry of nameservers must be a lowercase hostname without a trailing dot, such as ns1.example.org
+                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9]{0,61}[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]{0,61}[A-Za-z0-9])?)+\.?$')
+                            message: each entry of nameservers must be a fully qualified hostname, such as ns1.example.org
                     loadBalancer:
                       description: If set, a LoadBalancer Service exposes the DNS servers on UDP and TCP port 53. An empty object ({}) is enough. If omitted, only clients inside the cluster can query them.
                       type: object
@@ -3478,10 +3492,10 @@ spec:
                           items:
                             type: string
                             maxLength: 253
-                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            pattern: ^[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                message: each entry of webDownloadHosts must be a hostname in lowercase without a scheme, port or wildcard, such as cloud-images.ubuntu.com
+                              - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?\.?$')
+                                message: each entry of webDownloadHosts must be a hostname without a scheme, port or wildcard, such as cloud-images.ubuntu.com
                     extraConfig:
                       default: []
                       description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
@@ -3601,13 +3615,20 @@ spec:
                           description: Whether housekeeping runs. Defaults to true.
                           type: boolean
                         schedule:
-                          description: Start times, as a cron expression in UTC. Defaults to 0 3 * * *.
+                          description: Start times, as a cron expression such as 0 2 * * SUN or @daily. Defaults to 0 3 * * *.
                           type: string
                           maxLength: 100
-                          pattern: ^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
-                              message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
+                            - rule: self.matches(r'(?i)^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|([*]|[0-5]?[0-9])([-,]([0-5]?[0-9])|,[*]|\/[1-9][0-9]?)* +([*]|[01]?[0-9]|2[0-3])([-,]([01]?[0-9]|2[0-3])|,[*]|\/[1-9][0-9]?)* +([?]|([*]|0?[1-9]|[12][0-9]|3[01])([-,](0?[1-9]|[12][0-9]|3[01])|,[*]|\/[1-9][0-9]?)*) +([*]|0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-,](0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)|,[*]|\/[1-9][0-9]?)* +([?]|([*]|[0-7]|sun|mon|tue|wed|thu|fri|sat)([-,]([0-7]|sun|mon|tue|wed|thu|fri|sat)|,[*]|\/[1-9][0-9]?)*))$')
+                              message: schedule must be a cron expression with five fields (minute, hour, day of month, month, day of week), such as 0 2 * * SUN, or one of @hourly, @daily, @weekly, @monthly and @yearly. For a local time, set timeZone
+                        timeZone:
+                          description: Time zone of the schedule, such as Europe/Berlin. A time that daylight saving skips moves to the end of the gap, and a repeated time of day runs once. Defaults to UTC.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z][-+\w/]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z][-+\w/]*$')
+                              message: timeZone must be a name from the tz database, such as Europe/Berlin
                         retention:
                           type: string
                           maxLength: 16
@@ -3997,13 +4018,20 @@ spec:
                           description: Whether housekeeping runs. Defaults to true.
                           type: boolean
                         schedule:
-                          description: Start times, as a cron expression in UTC. Defaults to 0 3 * * *.
+                          description: Start times, as a cron expression such as 0 2 * * SUN or @daily. Defaults to 0 3 * * *.
                           type: string
                           maxLength: 100
-                          pattern: ^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
-                              message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
+                            - rule: self.matches(r'(?i)^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|([*]|[0-5]?[0-9])([-,]([0-5]?[0-9])|,[*]|\/[1-9][0-9]?)* +([*]|[01]?[0-9]|2[0-3])([-,]([01]?[0-9]|2[0-3])|,[*]|\/[1-9][0-9]?)* +([?]|([*]|0?[1-9]|[12][0-9]|3[01])([-,](0?[1-9]|[12][0-9]|3[01])|,[*]|\/[1-9][0-9]?)*) +([*]|0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-,](0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)|,[*]|\/[1-9][0-9]?)* +([?]|([*]|[0-7]|sun|mon|tue|wed|thu|fri|sat)([-,]([0-7]|sun|mon|tue|wed|thu|fri|sat)|,[*]|\/[1-9][0-9]?)*))$')
+                              message: schedule must be a cron expression with five fields (minute, hour, day of month, month, day of week), such as 0 2 * * SUN, or one of @hourly, @daily, @weekly, @monthly and @yearly. For a local time, set timeZone
+                        timeZone:
+                          description: Time zone of the schedule, such as Europe/Berlin. A time that daylight saving skips moves to the end of the gap, and a repeated time of day runs once. Defaults to UTC.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z][-+\w/]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z][-+\w/]*$')
+                              message: timeZone must be a name from the tz database, such as Europe/Berlin
                         retention:
                           type: string
                           maxLength: 16
@@ -4474,10 +4502,10 @@ spec:
                       description: Domain of the internal DNS names of ports. Instances on the same network can resolve each other as NAME.DOMAIN. Defaults to openstack.internal.
                       type: string
                       maxLength: 128
-                      pattern: ^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?(\.[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)+$
+                      pattern: ^[A-Za-z0-9]([-A-Za-z0-9]{0,61}[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]{0,61}[A-Za-z0-9])?)+\.?$
                       x-kubernetes-validations:
-                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?(\.[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)+$')
-                          message: dnsDomain must be a lowercase domain name without a trailing dot, such as cloud.example.org
+                        - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9]{0,61}[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]{0,61}[A-Za-z0-9])?)+\.?$')
+                          message: dnsDomain must be a domain name with at least two labels, such as cloud.example.org
                     tunnelType:
                       default: geneve
                       description: Encapsulation protocol for tenant network traffic between nodes. Only geneve is supported. Defaults to geneve.
@@ -5040,13 +5068,20 @@ spec:
                           description: Whether housekeeping runs. Defaults to true.
                           type: boolean
                         schedule:
-                          description: Start times, as a cron expression in UTC. Defaults to 0 3 * * *.
+                          description: Start times, as a cron expression such as 0 2 * * SUN or @daily. Defaults to 0 3 * * *.
                           type: string
                           maxLength: 100
-                          pattern: ^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
-                              message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
+                            - rule: self.matches(r'(?i)^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|([*]|[0-5]?[0-9])([-,]([0-5]?[0-9])|,[*]|\/[1-9][0-9]?)* +([*]|[01]?[0-9]|2[0-3])([-,]([01]?[0-9]|2[0-3])|,[*]|\/[1-9][0-9]?)* +([?]|([*]|0?[1-9]|[12][0-9]|3[01])([-,](0?[1-9]|[12][0-9]|3[01])|,[*]|\/[1-9][0-9]?)*) +([*]|0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-,](0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)|,[*]|\/[1-9][0-9]?)* +([?]|([*]|[0-7]|sun|mon|tue|wed|thu|fri|sat)([-,]([0-7]|sun|mon|tue|wed|thu|fri|sat)|,[*]|\/[1-9][0-9]?)*))$')
+                              message: schedule must be a cron expression with five fields (minute, hour, day of month, month, day of week), such as 0 2 * * SUN, or one of @hourly, @daily, @weekly, @monthly and @yearly. For a local time, set timeZone
+                        timeZone:
+                          description: Time zone of the schedule, such as Europe/Berlin. A time that daylight saving skips moves to the end of the gap, and a repeated time of day runs once. Defaults to UTC.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z][-+\w/]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z][-+\w/]*$')
+                              message: timeZone must be a name from the tz database, such as Europe/Berlin
                         retention:
                           type: string
                           maxLength: 16
@@ -5573,13 +5608,20 @@ spec:
                           description: Whether housekeeping runs. Defaults to true.
                           type: boolean
                         schedule:
-                          description: Start times, as a cron expression in UTC. Defaults to 0 3 * * *.
+                          description: Start times, as a cron expression such as 0 2 * * SUN or @daily. Defaults to 0 3 * * *.
                           type: string
                           maxLength: 100
-                          pattern: ^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
-                              message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
+                            - rule: self.matches(r'(?i)^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|([*]|[0-5]?[0-9])([-,]([0-5]?[0-9])|,[*]|\/[1-9][0-9]?)* +([*]|[01]?[0-9]|2[0-3])([-,]([01]?[0-9]|2[0-3])|,[*]|\/[1-9][0-9]?)* +([?]|([*]|0?[1-9]|[12][0-9]|3[01])([-,](0?[1-9]|[12][0-9]|3[01])|,[*]|\/[1-9][0-9]?)*) +([*]|0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-,](0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)|,[*]|\/[1-9][0-9]?)* +([?]|([*]|[0-7]|sun|mon|tue|wed|thu|fri|sat)([-,]([0-7]|sun|mon|tue|wed|thu|fri|sat)|,[*]|\/[1-9][0-9]?)*))$')
+                              message: schedule must be a cron expression with five fields (minute, hour, day of month, month, day of week), such as 0 2 * * SUN, or one of @hourly, @daily, @weekly, @monthly and @yearly. For a local time, set timeZone
+                        timeZone:
+                          description: Time zone of the schedule, such as Europe/Berlin. A time that daylight saving skips moves to the end of the gap, and a repeated time of day runs once. Defaults to UTC.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z][-+\w/]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z][-+\w/]*$')
+                              message: timeZone must be a name from the tz database, such as Europe/Berlin
                         retention:
                           type: string
                           maxLength: 16
@@ -5906,13 +5948,20 @@ spec:
                           description: Whether housekeeping runs. Defaults to true.
                           type: boolean
                         schedule:
-                          description: Start times, as a cron expression in UTC. Defaults to 0 3 * * *.
+                          description: Start times, as a cron expression such as 0 2 * * SUN or @daily. Defaults to 0 3 * * *.
                           type: string
                           maxLength: 100
-                          pattern: ^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
-                              message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
+                            - rule: self.matches(r'(?i)^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|([*]|[0-5]?[0-9])([-,]([0-5]?[0-9])|,[*]|\/[1-9][0-9]?)* +([*]|[01]?[0-9]|2[0-3])([-,]([01]?[0-9]|2[0-3])|,[*]|\/[1-9][0-9]?)* +([?]|([*]|0?[1-9]|[12][0-9]|3[01])([-,](0?[1-9]|[12][0-9]|3[01])|,[*]|\/[1-9][0-9]?)*) +([*]|0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-,](0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)|,[*]|\/[1-9][0-9]?)* +([?]|([*]|[0-7]|sun|mon|tue|wed|thu|fri|sat)([-,]([0-7]|sun|mon|tue|wed|thu|fri|sat)|,[*]|\/[1-9][0-9]?)*))$')
+                              message: schedule must be a cron expression with five fields (minute, hour, day of month, month, day of week), such as 0 2 * * SUN, or one of @hourly, @daily, @weekly, @monthly and @yearly. For a local time, set timeZone
+                        timeZone:
+                          description: Time zone of the schedule, such as Europe/Berlin. A time that daylight saving skips moves to the end of the gap, and a repeated time of day runs once. Defaults to UTC.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z][-+\w/]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z][-+\w/]*$')
+                              message: timeZone must be a name from the tz database, such as Europe/Berlin
                         retention:
                           type: string
                           maxLength: 16
@@ -6169,13 +6218,20 @@ spec:
                           description: Whether housekeeping runs. Defaults to true.
                           type: boolean
                         schedule:
-                          description: Start times, as a cron expression in UTC. Defaults to 0 3 * * *.
+                          description: Start times, as a cron expression such as 0 2 * * SUN or @daily. Defaults to 0 3 * * *.
                           type: string
                           maxLength: 100
-                          pattern: ^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
-                              message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
+                            - rule: self.matches(r'(?i)^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|([*]|[0-5]?[0-9])([-,]([0-5]?[0-9])|,[*]|\/[1-9][0-9]?)* +([*]|[01]?[0-9]|2[0-3])([-,]([01]?[0-9]|2[0-3])|,[*]|\/[1-9][0-9]?)* +([?]|([*]|0?[1-9]|[12][0-9]|3[01])([-,](0?[1-9]|[12][0-9]|3[01])|,[*]|\/[1-9][0-9]?)*) +([*]|0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-,](0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)|,[*]|\/[1-9][0-9]?)* +([?]|([*]|[0-7]|sun|mon|tue|wed|thu|fri|sat)([-,]([0-7]|sun|mon|tue|wed|thu|fri|sat)|,[*]|\/[1-9][0-9]?)*))$')
+                              message: schedule must be a cron expression with five fields (minute, hour, day of month, month, day of week), such as 0 2 * * SUN, or one of @hourly, @daily, @weekly, @monthly and @yearly. For a local time, set timeZone
+                        timeZone:
+                          description: Time zone of the schedule, such as Europe/Berlin. A time that daylight saving skips moves to the end of the gap, and a repeated time of day runs once. Defaults to UTC.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z][-+\w/]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z][-+\w/]*$')
+                              message: timeZone must be a name from the tz database, such as Europe/Berlin
                         retention:
                           type: string
                           maxLength: 16

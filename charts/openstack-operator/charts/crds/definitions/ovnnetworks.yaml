@@ -661,10 +661,10 @@ spec:
                         description: Neutron availability zone of the nodes. A router with an availability zone hint uses only the gateways in that zone.
                         type: string
                         maxLength: 63
-                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_. ]*[A-Za-z0-9])?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$')
-                            message: availabilityZone must contain only letters, digits, hyphens, underscores and dots, such as zone-a
+                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_. ]*[A-Za-z0-9])?$')
+                            message: availabilityZone must contain only letters, digits, spaces, hyphens, underscores and dots, such as zone-a
                       resources:
                         x-kubernetes-validations:
                           - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"

@@ -178,7 +178,13 @@ export const s3CheckScript = pythonProgram(import.meta.url, 'scripts/check_s3.py
 /** The Secret of the S3 store, and the Deployment `-s3-check`. Glance's own health check does not contact S3. */
 export const glanceS3 = defineStorageCheck<GlanceSpec>({
   secrets: Object.entries(keysById).map(([id, key]) =>
-    userSecret<GlanceSpec>({ id, name: ({ s3 }) => s3?.secretName, key, field: 's3.secretName', hasOptionalCA: key === 'accessKeyID' }),
+    userSecret<GlanceSpec>({
+      id,
+      name: ({ s3 }) => s3?.secretName,
+      key,
+      field: 's3.secretName',
+      hasOptionalCA: key === 'accessKeyID',
+    }),
   ),
   id: 's3-check',
   system: 'S3',

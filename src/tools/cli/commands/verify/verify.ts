@@ -236,7 +236,9 @@ function buildVerifyJob(
     cleanupBefore: cleanupCutoffMs / 1000,
     password: `Secret/${keystoneAdminPasswordRef(keystone.summary.name, spec).secret}`,
     services: listServices(all).flatMap(({ catalogType }) => catalogType ?? []),
-    objectStore: spec.objectStore && { ca: spec.objectStore.caBundle && extractCertificates(spec.objectStore.caBundle) },
+    objectStore: spec.objectStore && {
+      ca: spec.objectStore.caBundle && extractCertificates(spec.objectStore.caBundle),
+    },
     steps: listServiceSteps(all, keystone.summary.name),
     ssh: ssh && { image, network },
   };
