@@ -36,7 +36,10 @@ it.each(Object.entries(forms))('issues a certificate from a CA Secret with %s', 
   const request = { usage: 'server', subject: { commonName: 'api' }, notBefore: 0, notAfter: 1000 } as const;
   const issuer = { name: 'ca', resourceVersion: '1' };
   const data = await generateSecretData(
-    { key: { generate: 'privateKey', type: 'Ed25519' }, crt: { generate: 'certificate', privateKey: 'key', request, issuer } },
+    {
+      key: { generate: 'privateKey', type: 'Ed25519' },
+      crt: { generate: 'certificate', privateKey: 'key', request, issuer },
+    },
     { bytes: (count) => Buffer.alloc(count, 1), fraction: () => 0 },
     { ca },
   );

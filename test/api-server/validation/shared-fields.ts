@@ -457,7 +457,7 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
           ...stringFieldCases(
             { path: 'tls.hosts[0]', toSpec: (host) => tlsField('hosts').toSpec([host]) },
             253,
-            ['', 'A', 'https://a'],
+            ['', 'a..', 'https://a'],
             {},
           ).invalid,
         ],
