@@ -47,8 +47,8 @@ it('has a mistake, or a reason to stay, for each transition rule of the CRDs', g
   expect(untested).toEqual([]);
 });
 
-describe.each(mistakes)('$name', ({ resources, correction, refusal, objects, fields, isSlow }) => {
-  const options = isSlow ? {} : gate;
+describe.each(mistakes)('$name', ({ resources, correction, refusal, objects, fields, isInGate }) => {
+  const options = isInGate ? gate : {};
 
   it('is corrected by an edit if no container has started', options, async () => {
     const cluster = await startCluster();
@@ -107,7 +107,7 @@ describe('a control plane', () => {
     expect(getObject(cluster, 'StatefulSet/c-mariadb')).toMatchObject(withRelease('2025.1'));
   });
 
-  it('starts no cluster on too few nodes, so that it can return to Single', gate, async () => {
+  it('starts no cluster on too few nodes, so that it can return to Single', async () => {
     const cluster = await startCluster(1);
     const resource = await deployStuck(cluster, cloud({ availability: 'HA' }));
     expect(reasonOf(cluster, resource)).toBe('ChangeHeld');

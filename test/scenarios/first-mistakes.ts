@@ -17,8 +17,7 @@ export interface Mistake {
   readonly refusal?: string;
   /** The objects that show the correction, as `Kind/name`. `undefined` means that the object must not exist. */
   readonly objects: Readonly<Record<string, object | undefined>>;
-  /** Set if it deploys a whole cloud, which is too slow for the gate. */
-  readonly isSlow?: true;
+  readonly isInGate?: true;
 }
 
 export const cloud = (spec: object): ResourceManifest => [
@@ -47,6 +46,7 @@ export function withRelease(release: string): object {
 export const mistakes: readonly Mistake[] = [
   {
     name: 'the storage and the clustering of MariaDB',
+    isInGate: true,
     fields: [...storageFields('storage'), 'galeraEnabled'],
     resources: [['MariaDB', 'db', { storage: wrongStorage, galeraEnabled: true, replicas: 3 }]],
     correction: { storage, galeraEnabled: false, replicas: 1 },
@@ -95,6 +95,7 @@ export const mistakes: readonly Mistake[] = [
   },
   {
     name: 'a version of OVN that has no direct upgrade',
+    isInGate: true,
     fields: [],
     resources: [['OVNNetwork', 'ovn', { image: 'quay.io/openstack.kolla/ovn-nb-db-server:24.09' }]],
     correction: { image: 'quay.io/openstack.kolla/ovn-nb-db-server:26.09' },
@@ -159,7 +160,6 @@ export const mistakes: readonly Mistake[] = [
       'PersistentVolumeClaim/c-glance-images': correctedClaim,
       'Keystone/c-keystone': { spec: { region: 'West' } },
     },
-    isSlow: true,
   },
   {
     name: 'a forgotten external database of a control plane',
@@ -167,7 +167,6 @@ export const mistakes: readonly Mistake[] = [
     resources: [cloud({})],
     correction: { mariadb: { external } },
     objects: { 'StatefulSet/c-mariadb': undefined },
-    isSlow: true,
   },
   {
     name: 'the cell of Nova',
@@ -180,7 +179,6 @@ export const mistakes: readonly Mistake[] = [
     ],
     correction: { cellName: 'cell1' },
     objects: { 'Nova/nova': { status: { machine: { checkpoint: { jobs: { 'cell-setup': { cell: 'cell1' } } } } } } },
-    isSlow: true,
   },
   {
     name: 'the control plane of an inventory',
@@ -192,7 +190,6 @@ export const mistakes: readonly Mistake[] = [
     ],
     correction: { controlPlaneRef: 'c' },
     objects: {},
-    isSlow: true,
   },
 ];
 
