@@ -302,7 +302,8 @@ it('accepts only the authentication key that the documented command derives from
 it('reads a public key that is indented and has Windows line endings', async () => {
   const save = (pem: string): string => `\uFEFFBag Attributes\n${pem}`.replaceAll('\n', '\r\n  ');
   writeFiles('secrets/encryption', { 'public.pem': save(keyPair['public.pem']) });
-  expect(await runArchive('upload', { id: 'b' })).toMatchObject(succeeded);
+  await upload('b');
+  expect(await runArchive('verify', { id: 'b' })).toMatchObject(succeeded);
 });
 
 it('backs up only the keys of a cloud with an external database, including all retired keys', async () => {

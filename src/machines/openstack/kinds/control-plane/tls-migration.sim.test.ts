@@ -265,10 +265,10 @@ describe('a cert-manager issuer', () => {
     const [first, second] = [await createTestCa(), await createTestCa()];
     await issue(first, () => issueTestTlsSecretData(first, ['example.org']));
     await expectReported('CertificateInvalid', 'example.org', 'c-keystone-api.default.svc');
-    await issue(first, (texts) => ({ ...texts, 'ca.crt': '' }));
-    await expectReported('CertificateInvalid', 'CN=authority', 'ca.crt', 'tls.caSecretName');
     await issue(createConstrainedTestCa());
     await expectReported('CertificateInvalid', 'CN=constrained', 'c-keystone-api.default.svc');
+    await issue(first, (texts) => ({ ...texts, 'ca.crt': '' }));
+    await expectReported('CertificateInvalid', 'CN=authority', 'ca.crt', 'tls.caSecretName');
     expect(pods()).toEqual(before);
 
     await writeSecret('root', { 'ca.crt': first.certificate });
