@@ -12,7 +12,7 @@ import { renderCliReference } from './run.ts';
 beforeEach(() => resetCliFixture());
 
 const reference = await renderCliReference();
-const commands = [...reference.matchAll(/^## (.+)$/gm)].map(([, name = '']) => name);
+const commands = [...reference.matchAll(/^## ([a-z].*)$/gm)].map(([, name = '']) => name);
 const examples = [...reference.matchAll(/^ {2}kubectl openstack ([^>\n]+)/gm)].map(([, args = '']) => args.trim());
 
 it('prints the list of commands if there are no arguments', async () => {

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { fakeLogReader } from '../../../test/support/pod-log.ts';
 import { conditionOf, namespace, withClientOverrides } from '../../../test/support/test-cluster.ts';

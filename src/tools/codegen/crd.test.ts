@@ -152,7 +152,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
 
   it('uses only anchored patterns that RE2 supports', () => {
     const patterns = specFields.flatMap(([path, schema]) =>
-      patternsIn(schema).map((pattern) => [path, pattern] as const),
+      patternsIn(schema).map((pattern) => [path, pattern.replace(/^\(\?i\)/, '')] as const),
     );
     expect(patterns.length).toBeGreaterThan(2);
     for (const [path, pattern] of patterns) {

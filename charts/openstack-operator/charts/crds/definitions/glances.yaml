@@ -1083,7 +1083,7 @@ spec:
                         - rule: self.matches(r'(?i)^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|([*]|[0-5]?[0-9])([-,]([0-5]?[0-9])|,[*]|\/[1-9][0-9]?)* +([*]|[01]?[0-9]|2[0-3])([-,]([01]?[0-9]|2[0-3])|,[*]|\/[1-9][0-9]?)* +([?]|([*]|0?[1-9]|[12][0-9]|3[01])([-,](0?[1-9]|[12][0-9]|3[01])|,[*]|\/[1-9][0-9]?)*) +([*]|0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-,](0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)|,[*]|\/[1-9][0-9]?)* +([?]|([*]|[0-7]|sun|mon|tue|wed|thu|fri|sat)([-,]([0-7]|sun|mon|tue|wed|thu|fri|sat)|,[*]|\/[1-9][0-9]?)*))$')
                           message: schedule must be a cron expression with five fields (minute, hour, day of month, month, day of week), such as 0 2 * * SUN, or one of @hourly, @daily, @weekly, @monthly and @yearly. For a local time, set timeZone
                     timeZone:
-                      description: Time zone of the schedule, such as Europe/Berlin. A time that daylight saving skips moves to the end of the gap, and a repeated time of day runs once. Defaults to UTC.
+                      description: Zone of the schedule, such as Europe/Berlin. Defaults to UTC.
                       type: string
                       maxLength: 64
                       pattern: ^[A-Za-z][-+\w/]*$

@@ -90,7 +90,7 @@ spec:
                       message: schedule must be a cron expression with five fields (minute, hour, day of month, month, day of week), such as 0 2 * * SUN, or one of @hourly, @daily, @weekly, @monthly and @yearly. For a local time, set timeZone
                   description: Times of the backups, as a cron expression such as 0 2 * * SUN or @daily.
                 timeZone:
-                  description: Time zone of the schedule, such as Europe/Berlin. A time that daylight saving skips moves to the end of the gap, and a repeated time of day runs once. Defaults to UTC.
+                  description: Zone of the schedule, such as Europe/Berlin. Defaults to UTC.
                   type: string
                   maxLength: 64
                   pattern: ^[A-Za-z][-+\w/]*$
