@@ -88,8 +88,9 @@ export async function readClusterCopy(
   const [missingKinds, unknownKinds]: [string[], string[]] = [[], []];
   const compacted = new CompactObjects(namespace, limit);
   const copy = async (type: ResourceType, query: ListOptions): Promise<void> => {
-    const transformItem = (item: KubeObject) =>
-      void compacted.add({ ...item, apiVersion: apiVersionOf(type), kind: type.kind });
+    const transformItem = (item: KubeObject): undefined => {
+      compacted.add({ ...item, apiVersion: apiVersionOf(type), kind: type.kind });
+    };
     try {
       let page: KubeList['metadata'] | undefined;
       do {

@@ -2,7 +2,7 @@ import { unkeyedHash } from '../../machines/engine/digest.ts';
 import { listSubjectAttributes, type ParsedCertificate } from '../../machines/engine/certificates.ts';
 import type { SecretGenerator, SecretGenerators } from '../../machines/engine/managed-resource.ts';
 import type { CachedSecret } from '../../machines/engine/render-context.ts';
-import { extractPemBlocks } from '../../machines/engine/secret-template.ts';
+import { listCertificates } from '../../kube/pem.ts';
 
 type SecretData = Readonly<Record<string, string>>;
 
@@ -54,7 +54,7 @@ export class PlaceholderCertificates {
   }
 
   #find(base64 = ''): (readonly ParsedCertificate[])[] {
-    return extractPemBlocks(atob(base64))
+    return listCertificates(atob(base64))
       .map((block) => this.#chains.get(block.trim()))
       .filter((chain) => chain !== undefined);
   }
