@@ -47,6 +47,12 @@ const { clouds = [], components = [] } = Object.groupBy(
   (file) => (file.startsWith('controlplane-') ? 'clouds' : 'components'),
 );
 
+// A deployment that falls back to the controller gives the same result, so only this test notices that it is slow.
+it('deploys a control plane without the controller', { tags: 'gate' }, async () => {
+  const manifests = readManifests(['samples/controlplane-all-services.yaml']);
+  expect(await deployDirectly(apply(new Simulation(kinds, copy), manifests))).toBe(true);
+});
+
 it.each([...clouds.map((file) => [file, [file]] as const), ['the single components', components] as const])(
   'creates the same objects as the controller for %s',
   async (_, files) => {

@@ -1,3 +1,5 @@
+import { X509Certificate } from 'node:crypto';
+import { rootCertificates } from 'node:tls';
 import { unkeyedHash } from '../../machines/engine/digest.ts';
 import { listSubjectAttributes, type ParsedCertificate } from '../../machines/engine/certificates.ts';
 import type { SecretGenerator, SecretGenerators } from '../../machines/engine/managed-resource.ts';
@@ -8,6 +10,13 @@ type SecretData = Readonly<Record<string, string>>;
 
 const toPem = (label: string, content: string): string =>
   `-----BEGIN ${label}-----\n${btoa(content)}\n-----END ${label}-----\n`;
+
+/** Returns a well-formed certificate, which a CA bundle requires. The end of its signature makes it unique. */
+function createCertificate(index: number): string {
+  const der = Buffer.from(new X509Certificate(rootCertificates[0]!).raw);
+  der.writeUInt32BE(index, der.length - 4);
+  return toPem('CERTIFICATE', der.toString('latin1'));
+}
 
 /** Certificates that no Pod reads. Signing and parsing real ones would take longer than rendering their workloads. */
 export class PlaceholderCertificates {
@@ -43,7 +52,7 @@ export class PlaceholderCertificates {
     const subject = listSubjectAttributes(name)
       .map((attribute) => attribute.join('='))
       .join(', ');
-    const pem = toPem('CERTIFICATE', subjectKeyID);
+    const pem = createCertificate(this.#chains.size);
     const [issuer = { subject, subjectKeyID }] = issuers;
     const certificate = { ...fields, pem, subject, subjectKeyID, dnsNames, isCA: usage === 'ca' };
     this.#chains.set(pem.trim(), [
