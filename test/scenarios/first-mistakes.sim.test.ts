@@ -110,6 +110,8 @@ describe('a control plane', () => {
   it('starts no cluster on too few nodes, so that it can return to Single', async () => {
     const cluster = await startCluster(1);
     const resource = await deployStuck(cluster, cloud({ availability: 'HA' }));
+    const problems = readProblems(cluster.cr(resource[0], resource[1])!);
+    expect(problems.filter(({ severity }) => severity === 'Stalled')).toHaveLength(1);
     expect(reasonOf(cluster, resource)).toBe('ChangeHeld');
     expect(cluster.world.api.store.list(Builtin.PersistentVolumeClaim)).toEqual([]);
     await cluster.edit(resource, { availability: 'Single' });

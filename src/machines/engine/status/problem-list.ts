@@ -67,7 +67,11 @@ export function listProblems(cr: KubeObject, observed: ObservedState, now: numbe
   // One entry describes a change, or two if it interrupts the service.
   const planned = all.filter(({ severity }) => severity === 'Planned');
   const kept = [planned[0], planned.find((each) => isLoss(each))];
-  const listed = all.filter((each) => each.severity !== 'Planned' || kept.includes(each));
+  // One refusal of the spec can hold several objects.
+  const refusals = all.filter(({ severity, subject = self }) => severity === 'Stalled' && isSameSubject(subject, self));
+  const isRepeated = (finding: ObservedFinding): boolean =>
+    refusals.includes(finding) && refusals.find(({ message }) => message === finding.message)?.id !== finding.id;
+  const listed = all.filter((each) => (each.severity !== 'Planned' || kept.includes(each)) && !isRepeated(each));
   return addStartTimes(cr, listed, now, observed.isSuperseded);
 }
 

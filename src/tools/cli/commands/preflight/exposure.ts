@@ -103,7 +103,9 @@ export async function checkIngressClasses(client: KubeClient, objects: readonly 
     objects.flatMap((object) => ofType(Builtin.Ingress, object) ?? []).map(({ spec }) => spec?.ingressClassName),
   );
   if (names.size === 0) return [];
-  const classes = (await client.list(IngressClass)).items.map(({ metadata }) => metadata);
+  // The sandbox does not serve this kind.
+  const list = await ignoreApiError(client.list(IngressClass), 'NotFound');
+  const classes = (list?.items ?? []).map(({ metadata }) => metadata);
   const defaultClass = classes.find(
     ({ annotations }) => annotations?.['ingressclass.kubernetes.io/is-default-class'] === 'true',
   );
