@@ -19,7 +19,8 @@ interface Pem {
 const blockPattern = /-----BEGIN ([A-Z0-9 ]{1,40})-----([A-Za-z0-9+/=\s]+)-----END \1-----/g;
 
 /** The remains of a block: a BEGIN or END line, whose hyphens an editor may have replaced, or its first line of data. */
-const remainsPattern = /[-–—] ?(?:BEGIN|END) ([A-Z0-9 ]{1,40})[-–—]|(?<=----)-BEGIN |MII[A-Za-z0-9+/]{61}/;
+const remainsPattern =
+  /[-\u2013\u2014] ?(?:BEGIN|END) ([A-Z0-9 ]{1,40})[-\u2013\u2014]|(?<=----)-BEGIN |MII[A-Za-z0-9+/]{61}/;
 
 /** Returns the blocks of a text. It may have comments and any whitespace around them. */
 export function readPem(text: string): Pem {
