@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: deps.sh [cluster|node|images|browser|python|programs|release|ceph|radosgw|buildah|capture|dns|physical-network|ldap|identity|vm|go]...
+# Usage: deps.sh [cluster|node|images|browser|python|programs|release|ceph|radosgw|buildah|capture|dns|firewall|physical-network|ldap|identity|vm|go]...
 # Installs the missing Debian packages for the given targets. Defaults to cluster.
 . "$(dirname "$0")/env.sh"
 
@@ -14,6 +14,7 @@ list_packages() {
     buildah) echo buildah;;
     capture) echo tcpdump;;
     dns) echo bind9-dnsutils;;
+    firewall) echo iptables;;
     physical-network) echo ethtool iputils-ping openssh-client;;
     ldap) echo slapd openssl;;
     identity) echo python3-ldap apache2-bin libapache2-mod-auth-openidc nginx;;

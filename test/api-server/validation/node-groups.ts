@@ -71,6 +71,7 @@ const mapping = (index: number) => ({
   interface: `bond0.${index}`,
 });
 const existingBridge = (index: number) => ({ providerNetwork: `physnet${index + 1}`, bridge: `br-ex${index}` });
+const hostLocal = (index: number) => ({ ...existingBridge(index), hostLocal: { cidr: `172.30.${index}.0/24` } });
 
 const commonGroupCases: Cases = [
   ...required('name'),
@@ -117,10 +118,31 @@ const networkCases: Cases = [
       invalidValueCase('bridge', name, celRuleMatching('int|tun')),
     ),
   ]),
+  ...nest('networkMappings[0]', (fields) => ({ networkMappings: [{ ...hostLocal(0), ...fields }] }), [
+    invalidValueCase('hostLocal', [], 'must be of type object: "array"'),
+    unknownFieldCase('hostLocal'),
+    ...required('hostLocal.cidr'),
+    ...strings('hostLocal.cidr', 18, []),
+    ...['', '10.0.0.0', '10.0.0.256/24', '10.0.0.0/30', '10.0.0.0/7', '127.0.0.0/24', '224.0.0.0/24', 'fd00::/16'].map(
+      (cidr) => invalidValueCase('hostLocal.cidr', cidr, celRuleMatching('isCIDR(')),
+    ),
+  ]),
+  invalidValueCase(
+    'networkMappings',
+    [{ ...mapping(0), ...hostLocal(0) }],
+    celRuleMatching('!has(a.hostLocal) || !has(a.interface)'),
+  ),
+  invalidValueCase('networkMappings', [hostLocal(0), hostLocal(1)], celRuleMatching('b.hostLocal')),
+  rejectedByRule({ networkMappings: [hostLocal(0)] }, 'self.networkMappings.all('),
   ...[{ bridge: 'br-ex0' }, { interface: 'bond0.0' }].map((duplicate) =>
-    invalidValueCase('networkMappings', [mapping(0), { ...mapping(1), ...duplicate }], celRuleMatching('a.bridge'), {
-      description: `two network mappings with ${JSON.stringify(duplicate)}`,
-    }),
+    invalidValueCase(
+      'networkMappings',
+      [mapping(0), { ...mapping(1), ...duplicate }],
+      celRuleMatching('a.bridge != b.bridge'),
+      {
+        description: `two network mappings with ${JSON.stringify(duplicate)}`,
+      },
+    ),
   ),
 ];
 
@@ -159,9 +181,14 @@ export const ovnNodeGroupCases = nodeGroupCases(
     ...networkCases,
     ...resourceRequirementsCases.invalid,
     notABoolean('gateway'),
-    rejectedByRule({ gateway: true }, 'self.networkMappings'),
+    rejectedByRule({ gateway: true }, 'size(self.networkMappings)'),
   ],
-  { ...network, networkMappings: [mapping(0), existingBridge(1), existingBridge(2)], gateway: true, resources },
+  {
+    ...network,
+    networkMappings: [mapping(0), existingBridge(1), existingBridge(2), hostLocal(3)],
+    gateway: true,
+    resources,
+  },
 );
 
 export const novaNodeGroupCases = nodeGroupCases(
@@ -179,7 +206,7 @@ const agentResourceCases = (agent: string): Cases =>
     expectedError,
   }));
 
-export const controlPlaneNodeGroupCases = nodeGroupCases(
+const controlPlaneCases = nodeGroupCases(
   [
     ...networkCases,
     ...computeCases,
@@ -188,7 +215,7 @@ export const controlPlaneNodeGroupCases = nodeGroupCases(
     unknownFieldCase('resources'),
     ...listCases('roles', 2, () => 'compute'),
     ...enumFieldCases(itemOf('roles'), ['compute', 'gateway']).invalid,
-    rejectedByRule({ roles: ['gateway'] }, 'self.networkMappings'),
+    rejectedByRule({ roles: ['gateway'] }, 'size(self.networkMappings)'),
     rejectedByRule({ roles: [], extraConfig }, '!has(self.extraConfig)'),
     rejectedByRule({ roles: [], migrationCIDR: '10.20.0.0/24' }, '!has(self.migrationCIDR)'),
   ],
@@ -206,6 +233,17 @@ export const controlPlaneNodeGroupCases = nodeGroupCases(
     'group.tunnelInterface',
   ),
 );
+
+export const controlPlaneNodeGroupCases: FieldValidationCases = {
+  ...controlPlaneCases,
+  valid: [
+    ...(controlPlaneCases.valid ?? []),
+    {
+      description: 'a gateway with hostLocal',
+      spec: { nodeGroups: [{ name: 'default', roles: ['gateway'], networkMappings: [hostLocal(0)] }] },
+    },
+  ],
+};
 
 const providerNetwork = (index: number) => ({ name: `physnet${index + 1}` });
 

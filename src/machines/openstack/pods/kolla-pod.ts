@@ -73,6 +73,8 @@ export type HostMount =
       /** The directory on the host. Defaults to `path`. Keep state under `/var/lib` or `/run` (ADR 21). */
       readonly source?: string;
       readonly readOnly?: true;
+      /** The path is a file instead of a directory. */
+      readonly isFile?: true;
       /** Enables bidirectional mount propagation. */ readonly shared?: true;
     }
   | { readonly path: string; readonly empty: true }
@@ -84,6 +86,8 @@ export type HostMount =
 /** An init container that runs a shell script as root. */
 export interface KollaInitContainer extends Pick<KollaContainer, 'name' | 'image' | 'env' | 'mounts' | 'privileged'> {
   readonly script: string;
+  /** A command that runs the shell, which it receives as its last arguments. */
+  readonly wrapper?: readonly string[];
 }
 
 /** A shell script that runs as root next to the other containers. */
@@ -105,6 +109,8 @@ export interface KollaPodOptions {
   readonly nodeSelector: Readonly<Record<string, string>>;
   /** `all` shares the PID and IPC namespaces of the host in addition to its network. Defaults to `network`. */
   readonly hostNamespaces?: 'network' | 'all';
+  /** Whether the containers use the name servers of the node instead of the cluster DNS. */
+  readonly usesNodeDNS?: boolean;
   /** The termination grace period of the Pod. Defaults to 30. */
   readonly gracePeriodSeconds?: number;
 }
@@ -139,7 +145,7 @@ export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOpti
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     hostNetwork: true,
-    dnsPolicy: 'ClusterFirstWithHostNet',
+    dnsPolicy: pod.usesNodeDNS === true ? 'Default' : 'ClusterFirstWithHostNet',
     ...(hostNamespaces === 'all' ? { hostPID: true, hostIPC: true } : {}),
     terminationGracePeriodSeconds: pod.gracePeriodSeconds ?? 30,
     securityContext: { seccompProfile: { type: 'RuntimeDefault' }, seLinuxOptions: hostAccessSELinuxOptions },
@@ -234,13 +240,13 @@ function buildContainer<Spec>(scope: RenderContext<Spec>, container: KollaContai
 
 function buildInitContainer<Spec>(
   scope: RenderContext<Spec>,
-  { name, image, script, env = {}, mounts, privileged }: KollaInitContainer,
+  { name, image, script, wrapper = [], env = {}, mounts, privileged }: KollaInitContainer,
   mode: LaunchMode,
 ): V1Container {
   return {
     name,
     image,
-    command: launchCommand(mode, ['sh', '-ec', script]),
+    command: launchCommand(mode, [...wrapper, 'sh', '-ec', script]),
     env: Object.entries(env).map(toEnvVar),
     ...containerResourcesFor({ requests: minimalResourceRequests }),
     securityContext: {
@@ -307,5 +313,8 @@ function volumeFor(mount: HostMount): V1Volume {
     };
   // Create a missing host directory even for a read-only mount. For example, a host whose kernel has no modules lacks
   // /lib/modules.
-  return { name, hostPath: { path: mount.source ?? mount.path, type: 'DirectoryOrCreate' } };
+  return {
+    name,
+    hostPath: { path: mount.source ?? mount.path, type: mount.isFile ? 'FileOrCreate' : 'DirectoryOrCreate' },
+  };
 }

@@ -127,6 +127,19 @@ export const runbook: Runbook = {
     commands: [editSpecCommand],
     docsPage: 'configure/provider-networks.md',
   },
+  HostLocalNetworkShared: {
+    requiresUserAction: true,
+    description:
+      'A host-local network exists inside one node, but several nodes or node groups map it. The ovn-controller Pods of these groups keep their settings, and a node that joins the group gets no Pod. Put the mapping in one group that selects one node. For several gateways, replace `hostLocal` with an `interface`.',
+    commands: [editSpecCommand],
+    docsPage: 'configure/provider-networks.md',
+  },
+  NodesUnknown: {
+    description:
+      'The operator has not listed the Nodes yet, so it cannot select the node of a host-local network. Existing Pods keep running. If this persists, check that the operator has RBAC permission to list and watch Nodes.',
+    commands: ['kubectl apply -f config/namespaced/reader.yaml'],
+    docsPage: 'installation/namespace-scoped.md',
+  },
   NodeLinkFault: {
     requiresUserAction: true,
     description:

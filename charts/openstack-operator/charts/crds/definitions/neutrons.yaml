@@ -911,7 +911,7 @@ spec:
                   minimum: 1358
                   maximum: 9216
                 dnsServers:
-                  description: IP addresses of the DNS resolvers that DHCP announces to instances if their subnet specifies none. By default, DHCP announces no resolver.
+                  description: IP addresses of the DNS resolvers that DHCP announces to instances if their subnet specifies none. In a control plane with a host-local network, defaults to the gateway address of that network. Otherwise, DHCP announces no resolver by default.
                   maxItems: 4
                   type: array
                   items:

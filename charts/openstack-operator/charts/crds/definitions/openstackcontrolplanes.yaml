@@ -546,6 +546,8 @@ spec:
                         message: selector must be set for every node group except the group named default, which contains all remaining nodes
                       - rule: "!('gateway' in self.roles) || has(self.networkMappings) && size(self.networkMappings) > 0"
                         message: networkMappings must not be empty in a group of gateway nodes, because a gateway needs an external network
+                      - rule: "'gateway' in self.roles || !has(self.networkMappings) || self.networkMappings.all(a, !has(a.hostLocal))"
+                        message: hostLocal must be set only in a group of gateway nodes
                       - rule: "'compute' in self.roles || !has(self.extraConfig) && !has(self.migrationCIDR) && !(has(self.resources) && has(self.resources.novaCompute))"
                         message: extraConfig, migrationCIDR and resources.novaCompute must not be set unless the node group has the role compute
                     properties:
@@ -638,6 +640,10 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.all(a, self.all(b, a.providerNetwork == b.providerNetwork || a.bridge != b.bridge && (!has(a.interface) || !has(b.interface) || a.interface != b.interface)))
                             message: each network mapping must have its own bridge and its own interface
+                          - rule: self.all(a, !has(a.hostLocal) || !has(a.interface))
+                            message: a network mapping must not have both interface and hostLocal
+                          - rule: self.all(a, !has(a.hostLocal) || self.all(b, !has(b.hostLocal) || a.bridge == b.bridge))
+                            message: at most one network mapping of a node group can have hostLocal
                         items:
                           type: object
                           properties:
@@ -658,15 +664,28 @@ spec:
                                   message: bridge must start with br- and contain only a-z, 0-9 and hyphens, such as br-ex
                                 - rule: "!self.matches('^br-(int|tun|[0-9a-f]{12})$')"
                                   message: bridge must not be br-int, br-tun or br- followed by 12 hexadecimal digits, because other software on the node uses these names. Use a name such as br-ex
-                              description: Name of the Open vSwitch bridge, such as br-ex. Must start with br-. The operator creates the bridge if interface is set.
+                              description: Name of the Open vSwitch bridge, such as br-ex. Must start with br-. The operator creates the bridge if interface or hostLocal is set.
                             interface:
-                              description: Network interface that connects the bridge to the physical network. The operator refuses an interface that has an IP address or a route, so that the node cannot lose its connection. If omitted, the bridge must already exist, and the operator never reconfigures or deletes it.
+                              description: Network interface that connects the bridge to the physical network. The operator refuses an interface that has an IP address or a route, so that the node cannot lose its connection. Without interface and hostLocal, the bridge must already exist, and the operator never reconfigures or deletes it.
                               type: string
                               maxLength: 15
                               pattern: ^[A-Za-z0-9][-A-Za-z0-9_.]*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[A-Za-z0-9][-A-Za-z0-9_.]*$')
                                   message: an interface name must contain only letters, digits, hyphens, underscores and dots, such as eth1 or bond0.100
+                            hostLocal:
+                              description: Connects the bridge to the node itself instead of an interface. The node is the router and the DNS server of the network, and applies NAT to outgoing traffic. The node group must be a gateway group with one node.
+                              type: object
+                              properties:
+                                cidr:
+                                  type: string
+                                  maxLength: 18
+                                  x-kubernetes-validations:
+                                    - rule: isCIDR(self) && self.matches(r'^[0-9.]+[/]([89]|[12][0-9])$') && !self.matches(r'^(0|127|169[.]254|22[4-9]|2[3-5][0-9])[.]')
+                                      message: cidr must be a unicast IPv4 range with a prefix length from 8 to 29, such as 172.30.0.0/24
+                                  description: IPv4 range of the network, such as 172.30.0.0/24. The node gets its first address. The node refuses a range that overlaps one of its addresses, routes or name servers.
+                              required:
+                                - cidr
                           required:
                             - providerNetwork
                             - bridge
@@ -4488,7 +4507,7 @@ spec:
                       minimum: 1358
                       maximum: 9216
                     dnsServers:
-                      description: IP addresses of the DNS resolvers that DHCP announces to instances if their subnet specifies none. By default, DHCP announces no resolver.
+                      description: IP addresses of the DNS resolvers that DHCP announces to instances if their subnet specifies none. In a control plane with a host-local network, defaults to the gateway address of that network. Otherwise, DHCP announces no resolver by default.
                       maxItems: 4
                       type: array
                       items:

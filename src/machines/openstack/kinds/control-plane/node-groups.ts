@@ -7,7 +7,8 @@ import { availabilityZoneField, nodeGroupsField } from '../../nodes/node-groups.
 import { schedulingFields } from '../../config/spec-fields.ts';
 import { migrationCIDRField } from '../nova/migration-network.ts';
 import { computeExtraConfigField } from '../nova/node-groups.ts';
-import { gatewayNeedsMappingRule, nodeNetworkFields } from '../ovn/node-network.ts';
+import { findHostLocalGateway } from '../ovn/host-local.ts';
+import { gatewayMappingRules, nodeNetworkFields } from '../ovn/node-network.ts';
 
 const setsResourcesOf = (container: string): string => `has(group.resources) && has(group.resources.${container})`;
 
@@ -35,7 +36,7 @@ export const controlPlaneNodeGroupsField = nodeGroupsField(
       .describe('CPU and memory requests and limits of the node agents.'),
     extraConfig: computeExtraConfigField,
   },
-  gatewayNeedsMappingRule("'gateway' in self.roles"),
+  ...gatewayMappingRules("'gateway' in self.roles"),
   {
     rule: "'compute' in self.roles || !has(self.extraConfig) && !has(self.migrationCIDR) && !(has(self.resources) && has(self.resources.novaCompute))",
     message:
@@ -67,7 +68,8 @@ type NodeGroups = z.output<typeof controlPlaneNodeGroupsField>;
 
 /**
  * Translates the control plane's node groups to the `nodeGroups` field of one component. `section` names the component.
- * The result is empty for all components except `ovnNetwork` and `nova`, and for a Nova with simulated hosts.
+ * Neutron gets the DNS server of a host-local network as its default. The result is empty for all other components
+ * except `ovnNetwork` and `nova`, and for a Nova with simulated hosts.
  */
 export function nodeGroupSpecFields(groups: NodeGroups, section: string, sectionSpec: object): object {
   if (groups === undefined) return {};
@@ -76,6 +78,10 @@ export function nodeGroupSpecFields(groups: NodeGroups, section: string, section
       omitUndefined({ ...shared, gateway: roles.includes('gateway'), resources: resources?.ovnController }),
     );
     return { nodeGroups };
+  }
+  if (section === 'neutron') {
+    const gateway = findHostLocalGateway(groups);
+    return gateway === undefined || 'dnsServers' in sectionSpec ? {} : { dnsServers: [gateway] };
   }
   if (section !== 'nova' || ('virtType' in sectionSpec && sectionSpec.virtType === 'fake')) return {};
   const nodeGroups = groups.map(({ name, selector, roles, availabilityZone, resources, migrationCIDR, extraConfig }) =>

@@ -61,7 +61,7 @@ export const networkFields = {
     .max(4)
     .optional()
     .describe(
-      'IP addresses of the DNS resolvers that DHCP announces to instances if their subnet specifies none. By default, DHCP announces no resolver.',
+      'IP addresses of the DNS resolvers that DHCP announces to instances if their subnet specifies none. In a control plane with a host-local network, defaults to the gateway address of that network. Otherwise, DHCP announces no resolver by default.',
     ),
   dnsDomain: dnsNameField(
     128,

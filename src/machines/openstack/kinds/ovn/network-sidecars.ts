@@ -1,20 +1,30 @@
 /** The containers next to ovn-controller that configure and watch the network interfaces of a node (ADR 20). */
 
-import { asset } from '../../../engine/asset.ts';
+import { asset, pythonProgram } from '../../../engine/asset.ts';
 import { linkStatusContainerName, nodeNetworkContainerName } from '../../nodes/node-network-diagnosis.ts';
 import type { HostMount, KollaSidecar } from '../../pods/kolla-pod.ts';
+import { findHostLocalNetwork } from './host-local.ts';
 import type { OvnNodeGroup, RequiredMtu } from './node-network.ts';
 import { reportResultScript } from '../../../resources/pods/result.ts';
 
 const configureScript = reportResultScript + asset(import.meta.url, 'scripts/configure_node_network.sh');
 const watchLinksScript = asset(import.meta.url, 'scripts/watch_links.sh');
 const reportLinkFaultScript = reportResultScript + asset(import.meta.url, 'scripts/report_link_fault.sh');
+const hostLocalProgram = pythonProgram(import.meta.url, 'scripts/host_local_network.py');
+
+/** The interface that `host_local_network.py` creates as the uplink of a host-local network. */
+const hostLocalUplink = 'hostlocal-ovs';
+
+/** All programs that change the legacy iptables rules of a node must share this lock. */
+const iptablesLock: HostMount = { path: '/run/xtables.lock', isFile: true };
 
 /** All containers of a Pod share `/dev/shm`, and its files outlast a restart of a container. */
 const [readyFile, faultFile] = ['/dev/shm/node-network-ready', '/dev/shm/link-fault'];
 
 interface NodeNetworkOptions extends Pick<KollaSidecar, 'image' | 'mounts'> {
   readonly requiredMTU?: RequiredMtu;
+  /** The image for a group with a host-local network. It also needs Python and iptables. */
+  readonly hostLocalImage?: string;
   /** The credentials with which a gateway reads the state of the other gateways. */
   readonly southbound: { readonly mounts: readonly HostMount[]; readonly tlsArgs: readonly string[] };
 }
@@ -25,7 +35,7 @@ interface NodeNetworkOptions extends Pick<KollaSidecar, 'image' | 'mounts'> {
  */
 export function nodeNetworkSidecar(
   { gateway = false, networkMappings = [], tunnelInterface = '', availabilityZone }: Partial<OvnNodeGroup>,
-  { image, mounts, requiredMTU, southbound }: NodeNetworkOptions,
+  { image, hostLocalImage = image, mounts, requiredMTU, southbound }: NodeNetworkOptions,
 ): KollaSidecar {
   const cmsOptions = [
     ...(gateway ? ['enable-chassis-as-gw'] : []),
@@ -33,16 +43,21 @@ export function nodeNetworkSidecar(
   ];
   const { tunnelMTU = '', providerNetworks = [] } = requiredMTU ?? {};
   const mapped = providerNetworks.filter(({ name }) => networkMappings.some((each) => each.providerNetwork === name));
+  const hostLocal = findHostLocalNetwork({ networkMappings });
   return {
     name: nodeNetworkContainerName,
     image,
-    mounts: [...mounts, ...(gateway ? southbound.mounts : [])],
+    ...(hostLocal && { image: hostLocalImage, wrapper: ['python3', hostLocalProgram] }),
+    mounts: [...mounts, ...(gateway ? southbound.mounts : []), ...(hostLocal ? [iptablesLock] : [])],
     script: `${configureScript}\n${watchLinksScript}`,
     env: {
       HOST_IP: { fieldPath: 'status.hostIP' },
       TUNNEL_INTERFACE: tunnelInterface,
       MAPPINGS: networkMappings
-        .map((each) => `${each.providerNetwork}:${each.bridge}:${each.interface ?? ''}`)
+        .map(
+          (each) =>
+            `${each.providerNetwork}:${each.bridge}:${each.hostLocal ? hostLocalUplink : (each.interface ?? '')}`,
+        )
         .join(' '),
       CMS_OPTIONS: cmsOptions.join(','),
       TUNNEL_MTU: String(tunnelMTU),
@@ -50,6 +65,11 @@ export function nodeNetworkSidecar(
       READY_FILE: readyFile,
       FAULT_FILE: faultFile,
       ...(gateway && { TLS_OPTIONS: southbound.tlsArgs.join(' ') }),
+      ...(hostLocal && {
+        HOST_LOCAL_CIDR: hostLocal.cidr,
+        HOST_LOCAL_MTU: String(mapped.find(({ name }) => name === hostLocal.name)?.mtu ?? 1500),
+        HOST_LOCAL_UPLINK: hostLocalUplink,
+      }),
     },
     // The container is privileged, because the script changes the link state and addresses of the node's interfaces.
     privileged: true,

@@ -9,11 +9,12 @@ import { reloadsCertificatesEnv } from '../../../resources/pods/pod-certificates
 import { nodeNamesOf, isPodReady } from '../../../resources/pods/pods.ts';
 import { daemonSetResource } from '../../../resources/workloads/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../nodes/node-agent.ts';
-import { relatedServiceImage } from '../../pods/images.ts';
+import { auxiliaryImage, relatedServiceImage } from '../../pods/images.ts';
 import { chassisSecretName, ovnTlsArgs } from '../../nodes/ovn-client.ts';
 import { asset, shellCommand } from '../../../engine/asset.ts';
 import { getNodeGroup, nodeGroupDaemonSets, nodeGroupOf } from '../../nodes/node-groups.ts';
 import { withNodeNetworkDiagnosis } from '../../nodes/node-network-diagnosis.ts';
+import { findHostLocalNetwork, hostLocalNodeSelector, withSingleHostLocalNode } from './host-local.ts';
 import { linkStatusSidecar, nodeNetworkSidecar } from './network-sidecars.ts';
 import { openVSwitchAgent, ovnControllerId, type NodeNetworkSpec, type RequiredMtu } from './node-network.ts';
 import { canSkipNode, listRequiredGatewayPods } from './gateway-rollout.ts';
@@ -119,10 +120,13 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
     nodeGroupDaemonSets<Spec>({
       id: ovnControllerId,
       wrap: (resource, group) =>
-        privilegedNodeAgent(withNodeNetworkDiagnosis(resource, ovnControllerId, group), {
-          displayName: 'ovn-controller',
-          nodeSelector: networkNodeSelector,
-        }),
+        privilegedNodeAgent(
+          withSingleHostLocalNode(withNodeNetworkDiagnosis(resource, ovnControllerId, group), group),
+          {
+            displayName: 'ovn-controller',
+            nodeSelector: networkNodeSelector,
+          },
+        ),
       daemonSet: (group) => ({
         image: (scope) => image(scope, 'ovn-controller'),
         config: configSourceFor(controllerContainers),
@@ -135,7 +139,8 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
         pod: (scope) =>
           kollaPodSpec(scope, {
             configId,
-            nodeSelector: networkNodeSelector(scope),
+            nodeSelector: { ...networkNodeSelector(scope), ...hostLocalNodeSelector(scope, group) },
+            usesNodeDNS: findHostLocalNetwork(getNodeGroup(scope.cr.spec, group)) !== undefined,
             initContainers: [
               {
                 name: 'external-ids',
@@ -156,6 +161,8 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
             sidecars: [
               nodeNetworkSidecar(getNodeGroup(scope.cr.spec, group), {
                 image: image(scope, 'ovn-controller'),
+                // Kolla's OVN images lack iptables. Each network node also runs the metadata agent.
+                hostLocalImage: auxiliaryImage(scope, baseImageName, 'neutron-metadata-agent'),
                 mounts: [openVSwitchRunMount],
                 requiredMTU: scope.cr.spec.requiredMTU,
                 southbound: southboundCredentials(scope),

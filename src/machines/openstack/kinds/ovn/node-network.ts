@@ -1,7 +1,7 @@
 /** The connection of OVN to the physical network: gateway chassis, provider bridges and the tunnel interface. */
 
 import * as z from 'zod';
-import type { ConditionInput } from '../../../engine/kind.ts';
+import type { CelValidationRule, ConditionInput } from '../../../engine/kind.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { listLabeledNodes } from '../../nodes/node-agent.ts';
 import { findNodesWithoutAgent, findNodesWithoutPod, type UnusableNodes } from '../../nodes/node-availability.ts';
@@ -17,6 +17,7 @@ import { mtuField, providerNetworkNameField } from '../../nodes/ovn-client.ts';
 import { celValidations, patternStringField, schedulingFields } from '../../config/spec-fields.ts';
 import { isPodNodeDown } from '../../../resources/workloads/daemon-set.ts';
 import { nodeNamesOf, isPodReady, listComponentPods } from '../../../resources/pods/pods.ts';
+import { hostLocalField } from './host-local.ts';
 
 const interfaceNameField = patternStringField(
   15,
@@ -45,13 +46,14 @@ const networkMappingSchema = z.strictObject({
       ),
     )
     .describe(
-      'Name of the Open vSwitch bridge, such as br-ex. Must start with br-. The operator creates the bridge if interface is set.',
+      'Name of the Open vSwitch bridge, such as br-ex. Must start with br-. The operator creates the bridge if interface or hostLocal is set.',
     ),
   interface: interfaceNameField
     .optional()
     .describe(
-      'Network interface that connects the bridge to the physical network. The operator refuses an interface that has an IP address or a route, so that the node cannot lose its connection. If omitted, the bridge must already exist, and the operator never reconfigures or deletes it.',
+      'Network interface that connects the bridge to the physical network. The operator refuses an interface that has an IP address or a route, so that the node cannot lose its connection. Without interface and hostLocal, the bridge must already exist, and the operator never reconfigures or deletes it.',
     ),
+  hostLocal: hostLocalField,
 });
 
 /** The fields of a node group that configure OVN. The control plane has the same fields. */
@@ -62,10 +64,20 @@ export const nodeNetworkFields = {
     .meta({
       'x-kubernetes-list-type': 'map',
       'x-kubernetes-list-map-keys': ['providerNetwork'],
-      ...celValidations({
-        rule: 'self.all(a, self.all(b, a.providerNetwork == b.providerNetwork || a.bridge != b.bridge && (!has(a.interface) || !has(b.interface) || a.interface != b.interface)))',
-        message: 'each network mapping must have its own bridge and its own interface',
-      }),
+      ...celValidations(
+        {
+          rule: 'self.all(a, self.all(b, a.providerNetwork == b.providerNetwork || a.bridge != b.bridge && (!has(a.interface) || !has(b.interface) || a.interface != b.interface)))',
+          message: 'each network mapping must have its own bridge and its own interface',
+        },
+        {
+          rule: 'self.all(a, !has(a.hostLocal) || !has(a.interface))',
+          message: 'a network mapping must not have both interface and hostLocal',
+        },
+        {
+          rule: 'self.all(a, !has(a.hostLocal) || self.all(b, !has(b.hostLocal) || a.bridge == b.bridge))',
+          message: 'at most one network mapping of a node group can have hostLocal',
+        },
+      ),
     })
     .optional()
     .describe(
@@ -79,13 +91,20 @@ export const nodeNetworkFields = {
 };
 
 /**
- * Returns the CEL rule that requires `networkMappings` in a gateway node group. `isGateway` is a CEL expression that is
- * true for such a group.
+ * Returns the CEL rules that relate `networkMappings` to the gateway role. `isGateway` is a CEL expression that is true
+ * for a gateway node group.
  */
-export const gatewayNeedsMappingRule = (isGateway: string) => ({
-  rule: `!(${isGateway}) || has(self.networkMappings) && size(self.networkMappings) > 0`,
-  message: 'networkMappings must not be empty in a group of gateway nodes, because a gateway needs an external network',
-});
+export const gatewayMappingRules = (isGateway: string): CelValidationRule[] => [
+  {
+    rule: `!(${isGateway}) || has(self.networkMappings) && size(self.networkMappings) > 0`,
+    message:
+      'networkMappings must not be empty in a group of gateway nodes, because a gateway needs an external network',
+  },
+  {
+    rule: `${isGateway} || !has(self.networkMappings) || self.networkMappings.all(a, !has(a.hostLocal))`,
+    message: 'hostLocal must be set only in a group of gateway nodes',
+  },
+];
 
 const groupFields = {
   gateway: z
@@ -103,7 +122,7 @@ const groupFields = {
 
 export const ovnNodeGroupsField = nodeGroupsField(
   groupFields,
-  gatewayNeedsMappingRule('has(self.gateway) && self.gateway'),
+  ...gatewayMappingRules('has(self.gateway) && self.gateway'),
 ).describe('Settings for groups of network nodes. By default, no node is a gateway or has a provider network.');
 
 /** The MTUs that the nodes check. A control plane copies them from its Neutron section. */

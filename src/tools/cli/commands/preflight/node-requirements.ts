@@ -19,7 +19,7 @@ interface Resource extends KubeObject {
     nodeGroups?: (NodeGroup & {
       tunnelInterface?: string;
       migrationCIDR?: string;
-      networkMappings?: { providerNetwork: string; bridge: string; interface?: string }[];
+      networkMappings?: { providerNetwork: string; bridge: string; interface?: string; hostLocal?: object }[];
     })[];
   };
 }
@@ -59,12 +59,15 @@ export function selectNodeTargets(
       migrationCIDR: findNodeGroup(node, nova)?.migrationCIDR,
       tunnelMTU,
       hasPeers: selected.length > 1,
-      uplinks: (group?.networkMappings ?? []).map(({ providerNetwork, bridge, interface: uplink }) => ({
-        providerNetwork,
-        interface: uplink ?? bridge,
-        isExistingBridge: uplink === undefined,
-        mtu: providerNetworks.find((network) => network.name === providerNetwork)?.mtu ?? ethernetMtu,
-      })),
+      // The node agent creates the uplink of a host-local network.
+      uplinks: (group?.networkMappings ?? [])
+        .filter(({ hostLocal }) => hostLocal === undefined)
+        .map(({ providerNetwork, bridge, interface: uplink }) => ({
+          providerNetwork,
+          interface: uplink ?? bridge,
+          isExistingBridge: uplink === undefined,
+          mtu: providerNetworks.find((network) => network.name === providerNetwork)?.mtu ?? ethernetMtu,
+        })),
       runningAgents: pods
         .filter((pod) => pod.spec?.nodeName === name && isPodReady(pod))
         .flatMap(({ metadata }) => metadata.labels?.[Label.component] ?? []),

@@ -133,6 +133,10 @@ function adviseOnUplink(
   const pod = controller.pods.find((each) => each.node === gatewayNode);
   const group = groups.find(({ name }) => name === pod?.group);
   const mapping = group && findMapping(group, providerNetwork);
+  if (mapping?.hostLocal !== undefined)
+    return {
+      text: `Check that the subnet is ${mapping.hostLocal.cidr}, and that the firewall of ${gatewayNode} allows this range. Other hosts need a route to it through that node.`,
+    };
   const uplink = mapping === undefined ? 'the uplink' : (mapping.interface ?? `the uplink of ${mapping.bridge}`);
   const tunnel = node === gatewayNode ? '' : `, and the tunnel between ${node} and ${gatewayNode} (UDP port 6081)`;
   return {

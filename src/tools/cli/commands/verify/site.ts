@@ -41,6 +41,7 @@ interface GroupNetwork {
     readonly providerNetwork: string;
     readonly bridge: string;
     readonly interface?: string;
+    readonly hostLocal?: { readonly cidr: string } | undefined;
   }[];
 }
 
