@@ -40,7 +40,7 @@ export const housekeepingField = z
     enabled: z.boolean().optional().describe('Whether housekeeping runs. Defaults to true.'),
     schedule: cronScheduleField
       .optional()
-      .describe(`Start times, as a cron expression such as 0 2 * * SUN or @daily. Defaults to ${defaultSchedule}.`),
+      .describe(`Start times, as a cron expression. Defaults to ${defaultSchedule}.`),
     timeZone: timeZoneField,
     retention: durationField(
       { min: '24h', max: '87600h', step: '24h' },

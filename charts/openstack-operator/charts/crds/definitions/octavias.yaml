@@ -913,12 +913,12 @@ spec:
                       description: Whether housekeeping runs. Defaults to true.
                       type: boolean
                     schedule:
-                      description: Start times, as a cron expression such as 0 2 * * SUN or @daily. Defaults to 0 3 * * *.
+                      description: Start times, as a cron expression. Defaults to 0 3 * * *.
                       type: string
                       maxLength: 100
                       x-kubernetes-validations:
                         - rule: self.matches(r'(?i)^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|([*]|[0-5]?[0-9])([-,]([0-5]?[0-9])|,[*]|\/[1-9][0-9]?)* +([*]|[01]?[0-9]|2[0-3])([-,]([01]?[0-9]|2[0-3])|,[*]|\/[1-9][0-9]?)* +([?]|([*]|0?[1-9]|[12][0-9]|3[01])([-,](0?[1-9]|[12][0-9]|3[01])|,[*]|\/[1-9][0-9]?)*) +([*]|0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([-,](0?[1-9]|1[0-2]|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)|,[*]|\/[1-9][0-9]?)* +([?]|([*]|[0-7]|sun|mon|tue|wed|thu|fri|sat)([-,]([0-7]|sun|mon|tue|wed|thu|fri|sat)|,[*]|\/[1-9][0-9]?)*))$')
-                          message: schedule must be a cron expression with five fields (minute, hour, day of month, month, day of week), such as 0 2 * * SUN, or one of @hourly, @daily, @weekly, @monthly and @yearly. For a local time, set timeZone
+                          message: schedule must be a cron expression with five fields, such as 0 2 * * SUN, or a macro such as @daily
                     timeZone:
                       description: Zone of the schedule, such as Europe/Berlin. Defaults to UTC.
                       type: string
@@ -926,7 +926,7 @@ spec:
                       pattern: ^[A-Za-z][-+\w/]*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[A-Za-z][-+\w/]*$')
-                          message: timeZone must be a name from the tz database, such as Europe/Berlin
+                          message: timeZone must be a name such as Europe/Berlin
                     retention:
                       type: string
                       maxLength: 16

@@ -622,7 +622,7 @@ spec:
                           - rule: self.all(a, !has(a.hostLocal) || !has(a.interface))
                             message: a network mapping must not have both interface and hostLocal
                           - rule: self.all(a, !has(a.hostLocal) || self.all(b, !has(b.hostLocal) || a.bridge == b.bridge))
-                            message: at most one network mapping of a node group can have hostLocal
+                            message: hostLocal must be set in at most one network mapping
                         items:
                           type: object
                           properties:

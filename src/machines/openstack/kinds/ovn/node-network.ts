@@ -75,7 +75,7 @@ export const nodeNetworkFields = {
         },
         {
           rule: 'self.all(a, !has(a.hostLocal) || self.all(b, !has(b.hostLocal) || a.bridge == b.bridge))',
-          message: 'at most one network mapping of a node group can have hostLocal',
+          message: 'hostLocal must be set in at most one network mapping',
         },
       ),
     })
