@@ -8,7 +8,7 @@ const range = (length: number): number[] => [...Array(length).keys()];
 /** The sections of a control plane whose lists are at their limits. Each node group has the label `rack=INDEX`. */
 export const largeControlPlaneSections = {
   networkPolicy: { nodeCIDRs: range(128).map((index) => `${index * 2}.0.0.0/7`) },
-  nodeGroups: range(40).map((index) => ({
+  nodeGroups: range(32).map((index) => ({
     name: `rack-${index}`,
     selector: { matchLabels: { rack: String(index) } },
     availabilityZone: `zone-${index % 3}`,

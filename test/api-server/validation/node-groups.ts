@@ -168,7 +168,7 @@ function nodeGroupCases(fieldCases: Cases, validFields: object, ...specCases: Ca
   const groups = [{ ...group(0), availabilityZone: 'Hall 2', ...validFields }, { name: 'default' }];
   return {
     invalid: [
-      ...objectListCases('nodeGroups', 40, group, [...commonGroupCases, ...fieldCases]),
+      ...objectListCases('nodeGroups', 32, group, [...commonGroupCases, ...fieldCases]),
       invalidValueCase('nodeGroups', [group(0), group(0)], 'Duplicate value', { field: 'spec.nodeGroups[1]' }),
       ...specCases,
     ],

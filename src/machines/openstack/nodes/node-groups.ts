@@ -59,7 +59,7 @@ export function nodeGroupsField<Fields extends z.ZodRawShape>(fields: Fields, ..
   };
   return z
     .array(z.strictObject({ ...nodeGroupIdentityFields, ...fields }).meta(celValidations(selectorRule, ...rules)))
-    .max(40)
+    .max(32)
     .refine(
       (groups) => listDefaultGroupTerms(groups as readonly NodeGroup[]) !== undefined,
       `the selectors must use fewer different label keys, because the group ${defaultGroupName} would need more than ${maxAffinityTerms} node affinity terms. Use the same keys in all groups, or one label for each group`,

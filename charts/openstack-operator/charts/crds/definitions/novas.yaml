@@ -973,7 +973,7 @@ spec:
                           message: pool must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as volumes
                 nodeGroups:
                   description: Settings for groups of compute nodes. Must not be set if virtType is fake.
-                  maxItems: 40
+                  maxItems: 32
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

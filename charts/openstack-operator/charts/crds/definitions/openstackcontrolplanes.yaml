@@ -534,7 +534,7 @@ spec:
                       x-kubernetes-int-or-string: true
                 nodeGroups:
                   description: Roles and settings for groups of nodes. A group applies only to nodes that have the label openstack.k8s.io/network or openstack.k8s.io/compute. By default, all nodes have the role compute and no provider network.
-                  maxItems: 40
+                  maxItems: 32
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

@@ -524,7 +524,7 @@ spec:
                   description: Idle time after which the OVN databases and ovn-controller probe a connection. They close the connection if the probe is not answered within the same time. Defaults to 10s with Raft clustering, and to 60s otherwise. Must be a duration from 5s to 10m.
                 nodeGroups:
                   description: Settings for groups of network nodes. By default, no node is a gateway or has a provider network.
-                  maxItems: 40
+                  maxItems: 32
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
