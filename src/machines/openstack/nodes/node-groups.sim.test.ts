@@ -202,9 +202,9 @@ it('gives all node agents a high priority unless the spec selects another class'
 it('deploys the maximum number of node groups, provider networks and volume backends', async () => {
   cloud = await startComputeCluster();
   await createCephKeySecrets(cloud.admin, namespace);
-  await cloud.admin.mergePatch(Builtin.Node, { name: 'n1' }, { metadata: { labels: { rack: '39' } } });
+  await cloud.admin.mergePatch(Builtin.Node, { name: 'n1' }, { metadata: { labels: { rack: '31' } } });
   await cloud.change(largeControlPlaneSections);
-  await waitForPlacement({ 'c-nova-compute-rack-39': 'n1', 'c-ovn-controller-rack-39': 'n1' });
-  expect(computeConfigOf('c-nova-compute-rack-39')).toContain('reserved_host_memory_mb = 4135');
+  await waitForPlacement({ 'c-nova-compute-rack-31': 'n1', 'c-ovn-controller-rack-31': 'n1' });
+  expect(computeConfigOf('c-nova-compute-rack-31')).toContain('reserved_host_memory_mb = 4127');
   expect(conditionOf(cloud.cr('Cinder', 'c-cinder'), 'Ready')?.status).toBe('True');
 });
