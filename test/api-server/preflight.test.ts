@@ -120,7 +120,13 @@ it('needs a PersistentVolume of sufficient size if the class has no provisioner'
 });
 
 it('continues after the checks that the user may not run', async () => {
-  const problems = ['failed Permissions', 'unknown Namespace', 'unknown Capacity', 'unknown Pod Security'];
+  const problems = [
+    'failed Permissions',
+    'unknown Namespace',
+    'unknown Architecture',
+    'unknown Capacity',
+    'unknown Pod Security',
+  ];
   await expectPreflight(
     `-f ${writeManifest('Memcached', {})}`,
     2,
