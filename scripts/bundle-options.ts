@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { BuildOptions, Plugin } from 'esbuild';
+import { toUnicodeEscape } from '../src/kube/sanitize.ts';
 import { inlineAssets } from './inline-assets.ts';
 import { librarySubsets } from './library-subsets.ts';
 
@@ -10,9 +11,8 @@ import { librarySubsets } from './library-subsets.ts';
 const escapeWebSources: Plugin = {
   name: 'escape-web-sources',
   setup(hooks) {
-    const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
     hooks.onLoad({ filter: /\/src\/tools\/(web|diagnosis|diagram|markup)\/.*\.ts$/ }, ({ path }) => ({
-      contents: readFileSync(path, 'utf8').replaceAll(/[\u0080-\uffff]/g, escape),
+      contents: readFileSync(path, 'utf8').replaceAll(/[\u0080-\uffff]/g, toUnicodeEscape),
       loader: 'ts',
     }));
   },

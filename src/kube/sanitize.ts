@@ -9,8 +9,14 @@ export function sanitizeForTerminal(text: string): string {
 /** Keeps untrusted text on one line. Control characters and bidirectional text controls become JSON escape sequences. */
 export function escapeControlCharacters(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, (character) =>
-    character < ' '
-      ? JSON.stringify(character).slice(1, -1)
-      : `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+    character < ' ' ? JSON.stringify(character).slice(1, -1) : toUnicodeEscape(character),
   );
+}
+
+/** Returns the escape sequence of one UTF-16 code unit, as JSON, YAML and JavaScript read it. */
+export const toUnicodeEscape = (character: string): string =>
+  `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+
+export function quoteShellWord(word: string): string {
+  return `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }

@@ -1,6 +1,7 @@
 /** Selects the proxy for an API server with the rules of Go's `httpproxy` package, which kubectl uses. */
-import { BlockList, isIP } from 'node:net';
+import { isIP } from 'node:net';
 import { domainToASCII } from 'node:url';
+import { matchAddressRanges } from '../../kube/ip-address.ts';
 
 /**
  * Returns the proxy that HTTPS_PROXY, HTTP_PROXY and NO_PROXY select for `server`. The proxy support of Node.js has
@@ -38,22 +39,12 @@ export function parseProxyUrl(text: string, source: string): string {
 /** Returns true if an entry of NO_PROXY applies to the host and port. As in Go, a malformed entry matches nothing. */
 function isMatch(entry: string, { host, port }: { readonly host: string; readonly port: string }): boolean {
   if (entry === '*') return true;
-  const [, network, prefix] = /^([^/]+)\/(\d+)$/.exec(entry) ?? [];
-  if (network !== undefined) return isInSubnet(host, network, Number(prefix));
+  if (/^[^/]+\/\d+$/.test(entry)) return matchAddressRanges([entry])(host);
   const [, ipv6, other, entryPort] = /^(?:\[(.+)\]|([^:]+)):(\d*)$/.exec(entry) ?? [];
   if (entryPort && entryPort !== port) return false;
   const name = ipv6 ?? other ?? entry;
-  if (isIP(host) !== 0) return isInSubnet(host, name);
+  if (isIP(host) !== 0) return isIP(name) !== 0 && matchAddressRanges([`${name}/${isIP(name) === 4 ? 32 : 128}`])(host);
   // A leading dot excludes the domain itself.
   const domain = domainToASCII(name.replace(/^\*?\./, ''));
   return domain !== '' && (host.endsWith(`.${domain}`) || (host === domain && !/^\*?\./.test(name)));
-}
-
-function isInSubnet(address: string, network: string, prefix?: number): boolean {
-  const familyOf = (ip: string): 'ipv4' | 'ipv6' => (isIP(ip) === 4 ? 'ipv4' : 'ipv6');
-  const bits = isIP(network) === 4 ? 32 : 128;
-  if (isIP(address) === 0 || isIP(network) === 0 || (prefix ?? 0) > bits) return false;
-  const subnet = new BlockList();
-  subnet.addSubnet(network, prefix ?? bits, familyOf(network));
-  return subnet.check(address, familyOf(address));
 }

@@ -1,13 +1,11 @@
 /** Writes YAML that kubectl reads back with the same values. */
 import { stringify, type ScalarTag, type ToStringOptions } from 'yaml';
-import { escapeControlCharacters } from '../../kube/sanitize.ts';
+import { escapeControlCharacters, toUnicodeEscape } from '../../kube/sanitize.ts';
 import { scalarTags, unprintable } from './schema.ts';
-
-const escapeCharacter = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
 /** Also escapes the characters that control a terminal. */
 const escapeLine = (line: string): string =>
-  escapeControlCharacters(line).replaceAll(new RegExp(unprintable, 'gu'), escapeCharacter);
+  escapeControlCharacters(line).replaceAll(new RegExp(unprintable, 'gu'), toUnicodeEscape);
 
 /** Strings that the library would write with raw characters, or as a block that starts with white space. */
 const escapedString: ScalarTag = {

@@ -1,5 +1,5 @@
 import { asset, pythonProgram } from '../../engine/asset.ts';
-import { quoteShellWord } from '../../resources/pods/launch.ts';
+import { quoteShellWord } from '../../../kube/sanitize.ts';
 import { reloadsCertificatesEnv } from '../../resources/pods/pod-certificates.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 

@@ -20,10 +20,6 @@ const serverWaitSeconds = 30;
 /** The port on which a container serves its readiness probe. */
 export const readinessPort = 18_080;
 
-export function quoteShellWord(word: string): string {
-  return `'${word.replaceAll("'", String.raw`'\''`)}'`;
-}
-
 const readinessScript = pythonProgram(import.meta.url, 'scripts/serve_readiness.py');
 const startReadinessServer = `python3 -IS ${readinessScript} ${readinessPort} &\n`;
 

@@ -20,7 +20,7 @@ import type { ImageSpec } from '../../upgrade/releases.ts';
 import { computeNodeId } from './compute-hosts.ts';
 import { kollaVenvBinary } from '../../pods/service-container.ts';
 import { daemonSetResource } from '../../../resources/workloads/daemon-set.ts';
-import { quoteShellWord } from '../../../resources/pods/launch.ts';
+import { quoteShellWord } from '../../../../kube/sanitize.ts';
 import { minimalResourceRequests } from '../../../resources/pods/pod-spec.ts';
 import { openVSwitchRunMount } from '../ovn/node-agents.ts';
 import { qemuVncCertificateDirectory } from './consoles.ts';
