@@ -68,6 +68,17 @@ cluster_dir() {
   echo "$clusters/$1"
 }
 
+# copy_images HOME: gives another node the images of node 1. The layers are read-only, so hard links share them.
+copy_images() {
+  local copy=$1/containerd.new deadline=$((SECONDS + 120))
+  # The copy fails if a container is created or removed concurrently, so retry it.
+  until rm -rf "$copy"; cp -al "$node_home/containerd" "$copy" 2>/dev/null; do
+    [ $SECONDS -lt $deadline ] || die "could not copy $node_home/containerd because it keeps changing"; sleep 1
+  done
+  find "$copy" -maxdepth 2 -name '*.db' -printf '%P\0' | (cd "$node_home/containerd" && xargs -0 cp --parents --remove-destination -t "$copy")
+  mv "$copy" "$1/containerd"
+}
+
 # module_dir TOOL MODULE: prints the source directory of a Go module that go/TOOL depends on.
 module_dir() (
   for go in "$oso_home"/go-*/bin; do [ ! -d "$go" ] || PATH=$go:$PATH; done

@@ -40,14 +40,7 @@ for number in "$@"; do
   for marker in "$node_home"/containerd/.loaded-*; do
     [[ $marker == */.loaded-operator-* || -f $home/containerd/${marker##*/} ]] || rm -rf "$home/containerd"
   done
-  if [ ! -d "$home/containerd" ]; then   # share the image layers by hard links, because they are read-only
-    # The copy fails if a container is created or removed concurrently, so retry it.
-    until rm -rf "$home/containerd.new"; cp -al "$node_home/containerd" "$home/containerd.new" 2>/dev/null; do
-      [ $SECONDS -lt 120 ] || die "could not copy $node_home/containerd because it keeps changing"; sleep 1
-    done
-    find "$home/containerd.new" -maxdepth 2 -name '*.db' -printf '%P\0' | (cd "$node_home/containerd" && xargs -0 cp --parents --remove-destination -t "$home/containerd.new")
-    mv "$home/containerd.new" "$home/containerd"
-  fi
+  [ -d "$home/containerd" ] || copy_images "$home"
   NODE_NUMBER=$number spawn "node$number" "$here/run-isolated.sh" "node$number" "$here/node-join.sh" --inside
   read -r pid _ <"$dir/run/node$number.pid"
   until child=$(pgrep -P "$pid") && net=$(readlink "/proc/$child/ns/net") && [ "$net" != "$(readlink /proc/self/ns/net)" ]; do sleep 0.05; done
