@@ -2,7 +2,7 @@
 # Usage: guest.sh BASE.tar OUT.tar
 # Builds the additional layer for the nova-libvirt, nova-compute, nova-ssh and metadata agent images on the shared root file system.
 # /usr/share/guest contains the boot files of the test VM: Debian's kernel and an initrd that runs guest-init.
-# The file `disk` boots both without image properties, but only once, because the guest formats its disk.
+# The file `disk` boots both without image properties. That guest has no file system at /disk.
 set -eu
 here=$(dirname "$0") base=$1 out=$2
 work=$(mktemp -d -p "$(dirname "$out")")
