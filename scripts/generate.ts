@@ -148,7 +148,7 @@ files.set('docs/reference/helm-values.md', renderHelmValues(helmValues));
 files.set(`${chart}/defaults.yaml`, `${header}${helmValues}`);
 const unusedByChart = ['config/argocd/*', '**/kustomization.yaml', 'config/namespaced/reader.yaml'];
 for (const path of globSync('config/*/*', { exclude: unusedByChart }))
-  files.set(`${chart}/${path}`, files.get(path) ?? readFileSync(path, 'utf8'));
+  files.set(`${chart}/charts/${path}`, files.get(path) ?? readFileSync(path, 'utf8'));
 files.set('src/tools/cli/generated/kind-outlines.json', `[\n${kinds.map(serializeKindOutline).join(',\n')}\n]\n`);
 files.set('docs/reference/cli.md', await renderCliReference());
 files.set('docs/reference/runtime-patches.md', renderPatchReference());
@@ -185,7 +185,7 @@ for (const [path, text] of files) {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, text);
 }
-for (const path of globSync(['crds/*', `${crdFolder}/*`, `${chart}/config/*/*`, 'visualizations/*'])) {
+for (const path of globSync(['crds/*', `${crdFolder}/*`, `${chart}/charts/config/*/*`, 'visualizations/*'])) {
   if (files.has(path)) continue;
   stalePaths.push(path);
   if (!isCheckMode) rmSync(path);

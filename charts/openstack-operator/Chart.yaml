@@ -10,6 +10,8 @@ dependencies:
   - name: crds
     version: 0.0.0
     condition: crds.enabled
+  - name: config
+    version: 0.0.0
 # scripts/package-chart.sh writes the image of a release here. It must not be in values.yaml, because
 # `helm upgrade --reuse-values` replaces the default values of the new chart with the old ones.
 annotations:

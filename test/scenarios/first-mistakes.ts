@@ -29,7 +29,9 @@ export const cloud = (spec: object): ResourceManifest => [
 export const external = { host: 'db.example.org', user: 'admin', secretName: 'db', caSecretName: 'db' };
 const wrongStorage = { size: '10Ti', storageClassName: 'slow' };
 const storage = { size: '10Gi', storageClassName: null };
-const correctedClaim = { spec: { storageClassName: 'standard', resources: { requests: { storage: '10Gi' } } } };
+const correctedClaim = {
+  spec: { accessModes: ['ReadWriteOnce'], storageClassName: 'standard', resources: { requests: { storage: '10Gi' } } },
+};
 const storageFields = (path: string) => [`${path}.size`, `${path}.storageClassName`];
 const standalone = { spec: { replicas: 1, podManagementPolicy: 'OrderedReady' } };
 const keystoneDependencies: readonly ResourceManifest[] = [
@@ -115,6 +117,7 @@ export const mistakes: readonly Mistake[] = [
     name: 'every protected field of a control plane',
     fields: [
       ...['mariadb.storage', 'rabbitmq.storage', 'ovnNetwork.dbStorage', 'glance.storage'].flatMap(storageFields),
+      'glance.storage.accessMode',
       'availability',
       'region',
       'nova.cellName',
@@ -136,7 +139,7 @@ export const mistakes: readonly Mistake[] = [
         mariadb: { storage: wrongStorage },
         rabbitmq: { storage: wrongStorage },
         ovnNetwork: { dbStorage: wrongStorage },
-        glance: { storage: wrongStorage },
+        glance: { storage: { ...wrongStorage, accessMode: 'ReadWriteMany' } },
         nova: { cellName: 'cel1' },
       }),
     ],
@@ -148,7 +151,7 @@ export const mistakes: readonly Mistake[] = [
       mariadb: { storage },
       rabbitmq: { storage },
       ovnNetwork: { dbStorage: storage },
-      glance: { storage },
+      glance: { storage: { ...storage, accessMode: null } },
       nova: { cellName: 'cell1' },
     },
     objects: {
@@ -167,6 +170,13 @@ export const mistakes: readonly Mistake[] = [
     resources: [cloud({})],
     correction: { mariadb: { external } },
     objects: { 'StatefulSet/c-mariadb': undefined },
+  },
+  {
+    name: 'the access mode of the image volume',
+    fields: [...storageFields('storage'), 'storage.accessMode'],
+    resources: [...keystoneDependencies, ['Keystone', 'keystone'], ['Glance', 'glance', { storage: wrongStorage }]],
+    correction: { storage: { ...storage, accessMode: 'ReadWriteMany' } },
+    objects: { 'PersistentVolumeClaim/glance-images': { spec: { accessModes: ['ReadWriteMany'] } } },
   },
   {
     name: 'the cell of Nova',

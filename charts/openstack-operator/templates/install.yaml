@@ -1,4 +1,4 @@
-{{- /* Renders the manifests in config/, which `npm run generate` copies into the chart, and applies the values to them. */ -}}
+{{- /* Renders the manifests in config/, which `npm run generate` copies into the subchart config, and applies the values to them. */ -}}
 {{- $values := include "openstack-operator.values" . | fromYaml -}}
 {{- $files := list "namespaced/generated.yaml" }}
 {{- if eq $values.scope "Cluster" }}
@@ -9,7 +9,7 @@
 {{- $files = append $files "operator/network.yaml" }}
 {{- end }}
 {{- range $file := $files }}
-{{- range splitList "\n---\n" ($.Files.Get (print "config/" $file)) }}
+{{- range splitList "\n---\n" ($.Subcharts.config.Files.Get $file) }}
 ---
 {{- $object := fromYaml . }}
 {{- include "openstack-operator.set" (dict "object" $object "values" $values "chart" $.Chart "namespace" $.Release.Namespace) }}

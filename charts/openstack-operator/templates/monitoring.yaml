@@ -90,7 +90,7 @@ spec:
 {{- end }}
 {{- if $monitoring.prometheusRule }}
 {{- if not $monitoring.serviceMonitor }}{{ fail "monitoring.serviceMonitor must be true when monitoring.prometheusRule is true" }}{{ end }}
-{{- $file := .Files.Get "config/monitoring/rules.yaml" | replace "openstack-operator/openstack-operator" $job | fromYaml }}
+{{- $file := .Subcharts.config.Files.Get "monitoring/rules.yaml" | replace "openstack-operator/openstack-operator" $job | fromYaml }}
 {{- $group := first $file.groups }}
 {{- $rules := list }}
 {{- $unknown := $monitoring.disabledAlerts }}
@@ -119,5 +119,5 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels: {{ toJson (merge (deepCopy $labels) (dict "grafana_dashboard" "1")) }}
 data:
-  openstack-operator.json: {{ .Files.Get "config/monitoring/dashboard.json" | quote }}
+  openstack-operator.json: {{ .Subcharts.config.Files.Get "monitoring/dashboard.json" | quote }}
 {{- end }}

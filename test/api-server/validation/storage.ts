@@ -3,6 +3,7 @@ import { rootCertificates } from 'node:tls';
 import { testCeph } from '../../support/ceph.ts';
 import {
   celRuleMatching,
+  enumFieldCases,
   invalidValueCase,
   stringFieldCases,
   unknownFieldCase,
@@ -20,6 +21,7 @@ import {
   required,
   strings,
 } from './node-groups.ts';
+import { storageFieldCases } from './shared-fields.ts';
 
 /** Returns the cases for an object. The `fieldCases` have paths that are relative to it, and override `base`. */
 export const objectCases = (path: string, base: object, fieldCases: readonly InvalidSpecCase[]) => [
@@ -60,7 +62,41 @@ const optionalCephCases = withInvalidCases(
 const s3 = { endpoint: 'https://s3.example.org', bucket: 'images', secretName: 's3' };
 const showLocations = { file: 'glance-api.conf', section: 'DEFAULT', key: 'show_image_direct_url', value: 'true' };
 
+/** Returns the cases for a `shareableStorageField`. */
+export function shareableStorageCases(path: string): FieldValidationCases {
+  const cases = storageFieldCases(path);
+  const update = (before: string | undefined, after: string | null) => ({
+    description: `changing the access mode of the ${path} from ${before} to ${after}`,
+    spec: { [path]: before === undefined ? {} : { accessMode: before } },
+    patch: { [path]: { accessMode: after } },
+  });
+  const expectedError = celRuleMatching(`oldSelf.${path}.accessMode`);
+  return {
+    ...withInvalidCases(cases, ...enumFieldCases(`${path}.accessMode`, ['ReadWriteOnce', 'ReadWriteMany']).invalid),
+    typical: { ...(cases.typical as object), accessMode: 'ReadWriteMany' },
+    boundary: { ...(cases.boundary as object), accessMode: 'ReadWriteOnce' },
+    invalidUpdates: [
+      ...(cases.invalidUpdates ?? []),
+      ...[update(undefined, 'ReadWriteMany'), update('ReadWriteMany', null)].map((row) => ({
+        ...row,
+        field: 'spec',
+        expectedError,
+      })),
+    ],
+    validUpdates: [...(cases.validUpdates ?? []), update(undefined, 'ReadWriteOnce')],
+  };
+}
+
 export const glanceStorageCases: Readonly<Record<string, FieldValidationCases>> = {
+  storage: {
+    ...shareableStorageCases('storage'),
+    valid: [
+      {
+        description: 'several replicas with a shared volume',
+        spec: { replicas: 3, storage: { accessMode: 'ReadWriteMany' } },
+      },
+    ],
+  },
   ceph: optionalCephCases,
   rbd: {
     invalid: [

@@ -276,6 +276,12 @@ export const commonRunbook = (group: string): Runbook => ({
     description: 'The PersistentVolumeClaim is not bound to a volume yet. Check its Events for the cause.',
     commands: [describeObjectCommand],
   },
+  VolumeNotShared: {
+    requiresUserAction: true,
+    description:
+      'The spec requires the access mode ReadWriteMany, but a PersistentVolumeClaim without it already exists. Kubernetes cannot change an access mode. Copy the data to a ReadWriteMany PVC of the same name, or recreate the resource without accessMode.',
+    commands: [describeObjectCommand],
+  },
   VolumeLost: {
     description:
       'The volume that held the data no longer exists. Recover the volume, or restore the data from a backup. If you replace it with an empty volume, the data is lost.',

@@ -22,7 +22,7 @@ export const messagingSpecFields = {
       secretName: secretNameField()
         .optional()
         .describe(
-          'Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.',
+          'Name of a Secret with the URL of an external RabbitMQ in the key `transport_url` (`rabbit://USER:PASSWORD@HOST:5672/VHOST`). Each host needs a user, a password and a port, and must not be an IPv6 address. Overrides rabbitmqRef.',
         ),
     })
     .prefault({})

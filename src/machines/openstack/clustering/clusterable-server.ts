@@ -12,7 +12,8 @@ import type { StorageSpec } from '../../resources/data/volume.ts';
 import { withCertificateReload, type CertificateReload } from '../tls/certificate-reload.ts';
 import { transportSecretName } from '../tls/transport-certificate.ts';
 import { imageField, releaseField, releaseMatchesImageRules, replicasField } from '../config/spec-fields.ts';
-import { schedulingFields, serviceMetadataFields, storageField, protectStorage } from '../config/spec-fields.ts';
+import { schedulingFields, serviceMetadataFields, protectStorage } from '../config/spec-fields.ts';
+import { storageField } from '../../resources/data/volume.ts';
 import { irreversibleFlag, type ProtectedField } from '../../engine/protected-field.ts';
 
 /** The spec fields of a kind that runs one server, either standalone or as a cluster. */

@@ -1,5 +1,10 @@
 import * as z from 'zod';
-import { celValidations, patternStringField, secretNameField } from '../../resources/field-validation.ts';
+import {
+  celValidations,
+  patternStringField,
+  secretNameField,
+  withoutCelRules,
+} from '../../resources/field-validation.ts';
 import {
   forbiddenOptionMessages,
   optionName,
@@ -25,7 +30,7 @@ export function extraConfigField<const F extends string>(
   return extraConfigList(files, 128, restricted, extraRules, components)
     .default([])
     .describe(
-      'Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.',
+      'Options to set in the configuration files of the service. Options that the operator manages, and options for credentials, access control or code, are rejected.',
     );
 }
 
@@ -42,30 +47,30 @@ export function extraConfigList<const F extends string>(
       .array(
         z
           .strictObject({
-            file: z.enum(files).describe('Name of the configuration file in which to set the option.'),
+            file: z.enum(files).describe('Name of the configuration file.'),
             section: patternStringField(
               64,
               /^[A-Za-z][\w.:-]*$/,
               'section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets',
-            ).describe('Section of the configuration file, without brackets, such as DEFAULT.'),
+            ).describe('Section without brackets, such as DEFAULT.'),
             key: patternStringField(
               64,
               // Reject hyphens in option names. oslo.config reads only the spelling with underscores, so such an option
               // would have no effect.
               /^[A-Za-z][\w.]*$/,
               'key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file',
-            ).describe('Name of the configuration option, such as debug.'),
+            ).describe('Name of the option, such as debug.'),
             value: singleLineValue()
               .optional()
               .describe('Value of the option, on a single line. Set exactly one of value, values and secretName.'),
             values: z
-              .array(singleLineValue())
+              .array(withoutCelRules(singleLineValue()))
               .max(16)
               .optional()
-              .describe('Values of an option that can be repeated. The file gets one line for each value.'),
+              .describe('Values of an option that can be repeated, each on a single line.'),
             secretName: secretNameField()
               .optional()
-              .describe('Name of a Secret that contains the value, in a key with the name of the option.'),
+              .describe('Name of a Secret that has the value under the name of the option.'),
             ...((components.length > 1 ? { components: componentsField(components) } : {}) as {}),
           })
           .meta({ 'x-kubernetes-validations': [...validationRulesFor(restricted), ...extraRules] }),
@@ -87,10 +92,7 @@ const componentsField = (components: readonly string[]) =>
       'Components that receive the option, and that restart when it changes. Defaults to the components that can read the option.',
     );
 
-/**
- * The API server limits the estimated cost of all CEL rules in a CRD, and this rule is the most expensive one. Its cost
- * grows with the length of the regular expression, so it uses the shortest form: negated, and not a raw string.
- */
+/** The estimated cost of the rule grows with its regular expression, so it is negated, and not a raw string. */
 function singleLineValue() {
   const message = 'each value must be a single line without NUL characters';
   return z

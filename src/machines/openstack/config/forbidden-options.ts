@@ -1,18 +1,18 @@
 /**
- * Names the rejected option in a validation message, such as "option auth_url in section [keystone_authtoken] of
- * nova.conf". Embed this fragment in a single-quoted CEL string.
+ * Names the rejected option in a validation message, such as "[keystone_authtoken] auth_url". Embed this fragment in a
+ * single-quoted CEL string.
  */
-export const optionName = "option ' + self.key + ' in section [' + self.section + '] of ' + self.file + '";
+export const optionName = "[' + self.section + '] ' + self.key + '";
 
 /** The groups of options that `extraConfig` must not set, with their validation messages. */
 export const forbiddenOptionMessages = {
-  credential: `${optionName} must not be set, even from a Secret, because it is a credential. Remove the option, and use the corresponding spec field if one exists`,
-  destination: `${optionName} must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead`,
-  access: `${optionName} must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead`,
-  code: `${optionName} must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead`,
-  node: `${optionName} must not be set, because it gives instances access to host devices or changes the node for all workloads. Remove the option, and ask the node administrator to configure the nodes`,
-  log: `${optionName} must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option`,
-  wiring: `${optionName} must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists`,
+  credential: `${optionName} must not be set, even from a Secret, because it is a credential. Use its spec field if one exists`,
+  destination: `${optionName} must not be set, because it controls where the service sends passwords, tokens or files. Reference dependencies in the spec instead`,
+  access: `${optionName} must not be set, because it controls authentication or authorization. Use policyOverrides or assign roles in Keystone instead`,
+  code: `${optionName} must not be set, because it controls which code runs or with which privileges. Build the change into the image instead`,
+  node: `${optionName} must not be set, because it gives instances access to host devices or changes the node for all workloads. Ask the node administrator to configure the nodes`,
+  log: `${optionName} must not be set, because a custom log format can prevent the operator from redacting passwords`,
+  wiring: `${optionName} must not be set, because the operator manages it. Use its spec field if one exists`,
 };
 
 /**

@@ -12,7 +12,6 @@ import {
   labelNameField,
   patternStringField,
   quantitySchema,
-  sizeField,
   secretNameField,
   withoutCelRules,
   withQuantityText,
@@ -49,8 +48,7 @@ const resourceAmounts = z
       },
       {
         rule: `self.all(k, k == 'cpu' || ${isQuantityExpression('self[k]', "q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0")})`,
-        message:
-          'memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes',
+        message: 'memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi',
       },
     ),
   });
@@ -86,7 +84,7 @@ export const imageField = patternStringField(
 )
   .optional()
   .describe(
-    "Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.",
+    "Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.",
   );
 
 /** Rejects tolerations that the API server would later reject in a Pod. */
@@ -212,27 +210,22 @@ export const serviceMetadataFields = {
 const placementFields = {
   resources: z
     .strictObject({
-      requests: resourceAmounts.describe(
-        'Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.',
-      ),
-      limits: resourceAmounts.describe('Maximum amounts of the same resources that each container can use.'),
+      requests: resourceAmounts.describe('Reserved amounts of cpu, memory and ephemeral-storage.'),
+      limits: resourceAmounts.describe('Maximum amounts of the same resources.'),
     })
     .optional()
     .meta(
       celValidations({
         rule: `!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || ${atMostExpression('self.requests[k]', 'self.limits[k]')})`,
-        message:
-          'each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit',
+        message: 'each entry of requests must not exceed the same entry of limits',
       }),
     )
-    .describe('Resource requests and limits for each container. By default, the operator sets requests and no limits.'),
+    .describe('Requests and limits of each container. Defaults to requests and no limits.'),
   nodeSelector: z
     .record(labelKey, labelValue)
     .optional()
     .meta({ maxProperties: 16, ...celValidations(keyFormatRule()) })
-    .describe(
-      'Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.',
-    ),
+    .describe('Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.'),
   tolerations: z
     .array(
       z
@@ -396,20 +389,6 @@ export const deletionPolicyField = z
     'Whether volumes, databases, passwords and keys are kept when this custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.',
   );
 
-export const storageField = z
-  .strictObject({
-    size: sizeField({ min: '1Mi' })
-      .default('10Gi')
-      .describe('Size of the volume. Cannot be decreased once the volume may hold data. Defaults to 10Gi.'),
-    storageClassName: objectNameField('a StorageClass')
-      .optional()
-      .describe(
-        "Name of the StorageClass for the volume. Immutable once the volume may hold data. Defaults to the cluster's default StorageClass.",
-      ),
-  })
-  .prefault({})
-  .describe('Size and StorageClass of the persistent volume that stores the data.');
-
 /** Protects a field that uses `storageField`: the size cannot shrink, and the StorageClass cannot change. */
 export function protectStorage(field: string): readonly ProtectedField[] {
   const sizeOf = (size: unknown): bigint => toStoredMilliValue(size as Quantity) ?? 0n;
@@ -424,6 +403,21 @@ export function protectStorage(field: string): readonly ProtectedField[] {
       `${field}.storageClassName`,
       `${field}.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data`,
     ),
+  ];
+}
+
+/** Protects a field that uses `shareableStorageField`. An omitted access mode equals ReadWriteOnce. */
+export function protectShareableStorage(field: string): readonly ProtectedField[] {
+  const path = `${field}.accessMode`;
+  const isShared = (spec: string): string => `(has(${spec}.${path}) && ${spec}.${path} == 'ReadWriteMany')`;
+  return [
+    ...protectStorage(field),
+    {
+      path,
+      rule: `${isShared('self')} == ${isShared('oldSelf')}`,
+      message: `${path} must not be changed. To use a different access mode, create a new resource and migrate the data`,
+      allows: (before, after) => (before === 'ReadWriteMany') === (after === 'ReadWriteMany'),
+    },
   ];
 }
 
@@ -443,8 +437,7 @@ export const releaseField = z
 export const releaseMatchesImageRules: readonly CelValidationRule[] = [
   {
     rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)",
-    message:
-      'the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field',
+    message: 'release must match the OpenStack release in the tag of image. Change one of them, or remove release',
   },
 ];
 
@@ -460,7 +453,7 @@ const databaseCredentialsField = z
     secretName: secretNameField()
       .optional()
       .describe(
-        'Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.',
+        'Name of a Secret with the password of the database user in the key `password`. Defaults to a generated password.',
       ),
   })
   .prefault({})

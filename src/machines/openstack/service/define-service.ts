@@ -28,7 +28,7 @@ import type { ServiceOptions, ServiceContext, AnyServiceOptions, ServiceScope } 
 import { buildServiceSpecSchema } from './service-schema.ts';
 import type { BaseServiceSpec, ServiceSpec } from './service-spec.ts';
 import { buildStandardSteps, withHoldsAndUpgrade } from './service-steps.ts';
-import { serviceContainer, serviceWorkloads } from './service-workloads.ts';
+import { serviceContainer, serviceWorkloads, usesExclusiveVolume } from './service-workloads.ts';
 import { getCABundle } from '../clients/site-cas.ts';
 import { disabledPatchesEnv, listPatches } from '../patches/load.ts';
 import { definitionError } from '../../engine/definition-error.ts';
@@ -184,7 +184,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
     usesMessaging: options.messaging !== undefined,
     cephField: (['rbd', 'cephfs'] as const).find((field) => field in (definition.fields ?? {})),
     notificationExchange: notificationExchangeOf(options),
-    usesApiVolume: (section) => options.api.volume?.isEnabled(section as BaseServiceSpec) === true,
+    usesExclusiveVolume: (section) => usesExclusiveVolume(options.api, section as BaseServiceSpec),
     hasAudit: (own) => options.audit !== undefined && options.audit.isEnabled?.(own as BaseServiceSpec) !== false,
     encryptedValues: options.encryptedValues,
     backendSections: options.backendSections,

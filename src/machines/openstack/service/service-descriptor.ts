@@ -27,10 +27,10 @@ export interface ServiceDescriptor {
   /** The exchange to which the service publishes notifications. Undefined if it sends none. */
   readonly notificationExchange?: string | undefined;
   /**
-   * Returns true if the API mounts a PVC, which limits it to one Pod. `section` is the service's section of the control
-   * plane spec, such as `spec.glance`.
+   * Returns true if the API mounts a ReadWriteOnce PVC, which limits it to one Pod. `section` is the service's section
+   * of the control plane spec, such as `spec.glance`.
    */
-  readonly usesApiVolume: (section: object) => boolean;
+  readonly usesExclusiveVolume: (section: object) => boolean;
   /** Returns true if a resource with this spec has an `-audit` Job. */
   readonly hasAudit: (spec: object) => boolean;
   /** Maps the ID of a key Secret to a one-line SQL query for the Fernet tokens that its keys must decrypt. */

@@ -100,7 +100,7 @@ interface ApiOptions<Spec> extends ApiServerOptions<Spec> {
   /** The name suffix of the Deployment and its Service. Defaults to `api`. */
   readonly workload?: string;
   /**
-   * A PVC that the API mounts at `path`. With a volume, the API runs as a single Pod, which stops before its
+   * A PVC that the API mounts at `path`. With ReadWriteOnce, the API runs as a single Pod, which stops before its
    * replacement starts. While `isEnabled` returns false, the API runs without the PVC, and an existing PVC is kept.
    */
   readonly volume?: Omit<VolumeOptions<Spec>, 'component'> & {

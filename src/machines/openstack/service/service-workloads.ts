@@ -3,7 +3,7 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName } from '../../engine/render-context.ts';
-import { deploymentVolume } from '../../resources/data/volume.ts';
+import { deploymentVolume, isSharedStorage } from '../../resources/data/volume.ts';
 import { optionalResource, optionalWorkload } from '../../resources/optional-resource.ts';
 import { drainTimeoutSeconds } from '../../resources/pods/connection-draining.ts';
 import { restrictedPodSpec, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
@@ -108,6 +108,11 @@ function deploymentOptions(
   };
 }
 
+/** Returns true if the API mounts a volume that only one Pod can use. */
+export function usesExclusiveVolume({ volume }: AnyServiceOptions['api'], spec: BaseServiceSpec): boolean {
+  return volume?.isEnabled(spec) === true && !isSharedStorage(volume.storage(spec));
+}
+
 function apiResources(
   options: AnyServiceOptions,
   files: BuildFiles,
@@ -120,7 +125,7 @@ function apiResources(
   const replicas = (spec: BaseServiceSpec) => replicasOfComponent(spec, id);
   const deployment = deploymentResource<BaseServiceSpec>({
     id,
-    strategy: volume && ((spec) => (hasVolume(spec) ? 'Recreate' : 'RollingUpdate')),
+    strategy: volume && ((spec) => (usesExclusiveVolume(api, spec) ? 'Recreate' : 'RollingUpdate')),
     drainSeconds: drainTimeoutSeconds[api.hasLongTransfers ? 'transfers' : 'requests'],
     replicas,
     ...deploymentOptions(options, files, id, (scope) => {

@@ -24,6 +24,7 @@ import { optionalResource } from '../optional-resource.ts';
 import { defineEntryPerResource, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
 import { withGates } from '../../engine/gate.ts';
 import { applyReport } from '../../engine/report.ts';
+import { objectNameField, sizeField } from '../field-validation.ts';
 
 /** The UID of a PVC that its StatefulSet has recreated. */
 const recreatedClaimEntry = defineEntryPerResource('recreated', 'data', z.string());
@@ -43,11 +44,43 @@ function describeResizeFailure(claimLabel: string, live: PersistentVolumeClaim):
   return `${claimLabel} could not be resized to ${storageRequestOf(live) ?? 'the requested size'} (current capacity: ${currentSize}): ${cause}`;
 }
 
+export const storageField = z
+  .strictObject({
+    size: sizeField({ min: '1Mi' })
+      .default('10Gi')
+      .describe('Size of the volume. Cannot be decreased once the volume may hold data. Defaults to 10Gi.'),
+    storageClassName: objectNameField('a StorageClass')
+      .optional()
+      .describe(
+        "Name of the StorageClass for the volume. Immutable once the volume may hold data. Defaults to the cluster's default StorageClass.",
+      ),
+  })
+  .prefault({})
+  .describe('Size and StorageClass of the persistent volume that stores the data.');
+
+/** A `storageField` for a volume that Pods on several nodes can share. Protect it with `protectShareableStorage`. */
+export const shareableStorageField = storageField
+  .unwrap()
+  .extend({
+    // A default would change the stored specs of earlier versions.
+    accessMode: z
+      .enum(['ReadWriteOnce', 'ReadWriteMany'])
+      .optional()
+      .describe(
+        'Access mode of the volume. ReadWriteMany lets several nodes mount it, and needs a StorageClass that supports it, such as NFS. Immutable once the volume may hold data. Defaults to ReadWriteOnce.',
+      ),
+  })
+  .prefault({});
+
 /** The `storage` section of a spec. */
 export interface StorageSpec {
   readonly size: Quantity;
   readonly storageClassName?: string | undefined;
+  readonly accessMode?: 'ReadWriteOnce' | 'ReadWriteMany' | undefined;
 }
+
+/** Returns true if Pods on several nodes can mount the volume at the same time. */
+export const isSharedStorage = ({ accessMode }: StorageSpec): boolean => accessMode === 'ReadWriteMany';
 
 export interface VolumeOptions<Spec> {
   readonly id: string;
@@ -193,7 +226,7 @@ export function perReplicaVolumes<Spec>(
 }
 
 /**
- * Declares the PVC of a Deployment with one replica. The operator creates and expands the PVC, and reports if it was
+ * Declares the PVC of a Deployment or DaemonSet. The operator creates and expands the PVC, and reports if it was
  * replaced by a new one.
  */
 export function deploymentVolume<Spec>(options: VolumeOptions<Spec>): ManagedResource<Spec> {
@@ -226,9 +259,9 @@ function claimResource<Spec>(
 }
 
 /** Returns the spec for a PVC or a volume claim template. */
-export function persistentVolumeClaimSpec({ size, storageClassName }: StorageSpec): object {
+export function persistentVolumeClaimSpec({ size, storageClassName, accessMode }: StorageSpec): object {
   return {
-    accessModes: ['ReadWriteOnce'],
+    accessModes: [accessMode ?? 'ReadWriteOnce'],
     resources: { requests: { storage: String(size) } },
     ...(storageClassName === undefined ? {} : { storageClassName }),
   };
@@ -286,7 +319,7 @@ function observeExistingClaim<Spec>(
   object: KubeObject,
   recordedUid: string | undefined,
 ): ResourceObservation {
-  const unusable = checkClaimUsable(live, storage.storageClassName, recordedUid);
+  const unusable = checkClaimUsable(live, storage, recordedUid);
   if (unusable !== undefined) return unusable;
   const involvedObject = { kind: 'PersistentVolumeClaim', name: live.metadata.name };
   const claimLabel = `PersistentVolumeClaim/${live.metadata.name}`;
@@ -322,10 +355,10 @@ function observeMissingClaim(
   return { ...lost, message, action: { verb: 'relabel', type, object } };
 }
 
-/** Reports a PVC that has lost its volume, is not bound or is being deleted. Returns undefined for a usable PVC. */
+/** Reports a PVC that has lost its volume, is not bound, cannot be shared as specified or is being deleted. */
 function checkClaimUsable(
   live: PersistentVolumeClaim,
-  desiredClass: string | undefined,
+  storage: StorageSpec,
   recordedUid: string | undefined,
 ): ResourceObservation | undefined {
   const involvedObject = { kind: 'PersistentVolumeClaim', name: live.metadata.name };
@@ -336,9 +369,13 @@ function checkClaimUsable(
     return { health: 'failed', completed: false, stalled: true, reason: 'VolumeLost', message, involvedObject };
   }
   if (phase !== 'Bound') {
-    const storageClassName = desiredClass ?? '(default)';
-    const message = `${claimLabel} is ${phase}: waiting for a volume of StorageClass ${storageClassName}`;
+    const storageClassName = storage.storageClassName ?? '(default)';
+    const message = `${claimLabel} is ${phase}: waiting for a ${isSharedStorage(storage) ? 'ReadWriteMany ' : ''}volume of StorageClass ${storageClassName}`;
     return { health: 'progressing', completed: false, reason: 'VolumePending', message, involvedObject };
+  }
+  if (isSharedStorage(storage) && live.spec?.accessModes?.includes('ReadWriteMany') !== true) {
+    const message = `${claimLabel} already exists without the access mode ReadWriteMany, which the spec requires. Copy its data to a ReadWriteMany PVC of the same name`;
+    return { health: 'blocked', completed: false, stalled: true, reason: 'VolumeNotShared', message, involvedObject };
   }
   if (live.metadata.deletionTimestamp === undefined) return undefined;
   const message = `${claimLabel} is being deleted, which cannot be undone. Its data will be lost when the Pod that uses it is deleted. Back up the data now`;

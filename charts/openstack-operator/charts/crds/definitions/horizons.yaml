@@ -88,7 +88,7 @@ spec:
                   minimum: 1
                   maximum: 64
                 image:
-                  description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                  description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                   type: string
                   maxLength: 255
                   pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -152,8 +152,8 @@ spec:
                 resources:
                   x-kubernetes-validations:
                     - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                      message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                  description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                      message: each entry of requests must not exceed the same entry of limits
+                  description: Requests and limits of each container. Defaults to requests and no limits.
                   type: object
                   properties:
                     requests:
@@ -164,8 +164,8 @@ spec:
                         - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                           message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                         - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                      description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                      description: Reserved amounts of cpu, memory and ephemeral-storage.
                       type: object
                       additionalProperties:
                         maxLength: 32
@@ -178,8 +178,8 @@ spec:
                         - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                           message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                         - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                      description: Maximum amounts of the same resources that each container can use.
+                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                      description: Maximum amounts of the same resources.
                       type: object
                       additionalProperties:
                         maxLength: 32
@@ -189,7 +189,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                  description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                  description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                   type: object
                   additionalProperties:
                     type: string
@@ -286,7 +286,7 @@ spec:
                       resources:
                         x-kubernetes-validations:
                           - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                            message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                            message: each entry of requests must not exceed the same entry of limits
                         description: Resources of each container. Each resource that is named here loses its previous request and limit.
                         type: object
                         properties:
@@ -298,8 +298,8 @@ spec:
                               - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                                 message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                               - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                                message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                            description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                                message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                            description: Reserved amounts of cpu, memory and ephemeral-storage.
                             type: object
                             additionalProperties:
                               maxLength: 32
@@ -312,8 +312,8 @@ spec:
                               - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                                 message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                               - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                                message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                            description: Maximum amounts of the same resources that each container can use.
+                                message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                            description: Maximum amounts of the same resources.
                             type: object
                             additionalProperties:
                               maxLength: 32
@@ -887,7 +887,7 @@ spec:
               description: Desired state of the Horizon resource.
               x-kubernetes-validations:
                 - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                  message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                  message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
             status:
               type: object
               description: Observed state of the custom resource. Only the operator updates the status.

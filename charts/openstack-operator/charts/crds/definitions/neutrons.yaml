@@ -88,7 +88,7 @@ spec:
                   minimum: 1
                   maximum: 64
                 image:
-                  description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                  description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                   type: string
                   maxLength: 255
                   pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -152,8 +152,8 @@ spec:
                 resources:
                   x-kubernetes-validations:
                     - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                      message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                  description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                      message: each entry of requests must not exceed the same entry of limits
+                  description: Requests and limits of each container. Defaults to requests and no limits.
                   type: object
                   properties:
                     requests:
@@ -164,8 +164,8 @@ spec:
                         - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                           message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                         - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                      description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                      description: Reserved amounts of cpu, memory and ephemeral-storage.
                       type: object
                       additionalProperties:
                         maxLength: 32
@@ -178,8 +178,8 @@ spec:
                         - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                           message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                         - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                      description: Maximum amounts of the same resources that each container can use.
+                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                      description: Maximum amounts of the same resources.
                       type: object
                       additionalProperties:
                         maxLength: 32
@@ -189,7 +189,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                  description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                  description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                   type: object
                   additionalProperties:
                     type: string
@@ -286,7 +286,7 @@ spec:
                       resources:
                         x-kubernetes-validations:
                           - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                            message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                            message: each entry of requests must not exceed the same entry of limits
                         description: Resources of each container. Each resource that is named here loses its previous request and limit.
                         type: object
                         properties:
@@ -298,8 +298,8 @@ spec:
                               - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                                 message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                               - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                                message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                            description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                                message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                            description: Reserved amounts of cpu, memory and ephemeral-storage.
                             type: object
                             additionalProperties:
                               maxLength: 32
@@ -312,8 +312,8 @@ spec:
                               - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                                 message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                               - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                                message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                            description: Maximum amounts of the same resources that each container can use.
+                                message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                            description: Maximum amounts of the same resources.
                             type: object
                             additionalProperties:
                               maxLength: 32
@@ -762,7 +762,7 @@ spec:
                   type: object
                   properties:
                     secretName:
-                      description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                      description: Name of a Secret with the password of the database user in the key `password`. Defaults to a generated password.
                       type: string
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -791,7 +791,7 @@ spec:
                   type: object
                   properties:
                     secretName:
-                      description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
+                      description: Name of a Secret with the URL of an external RabbitMQ in the key `transport_url` (`rabbit://USER:PASSWORD@HOST:5672/VHOST`). Each host needs a user, a password and a port, and must not be an IPv6 address. Overrides rabbitmqRef.
                       type: string
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -971,7 +971,7 @@ spec:
                       message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 extraConfig:
                   default: []
-                  description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
+                  description: Options to set in the configuration files of the service. Options that the operator manages, and options for credentials, access control or code, are rejected.
                   maxItems: 128
                   type: array
                   x-kubernetes-list-type: map
@@ -983,32 +983,32 @@ spec:
                     type: object
                     x-kubernetes-validations:
                       - rule: (has(self.value) != has(self.values)) != has(self.secretName) && !(has(self.value) && has(self.values))
-                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set exactly one of value, values (a list) and secretName'"
+                        messageExpression: "'[' + self.section + '] ' + self.key + ' must set exactly one of value, values (a list) and secretName'"
                       - rule: "!has(self.values) || ' service_provider forward_bridge_interface '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
-                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                        messageExpression: "'[' + self.section + '] ' + self.key + ' must use value instead of values, because the option accepts only one value'"
                       - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url ha_vrrp_auth_password metadata_proxy_shared_secret '.contains(' ' + self.key + ' '))"
-                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, even from a Secret, because it is a credential. Remove the option, and use the corresponding spec field if one exists'"
+                        messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, even from a Secret, because it is a credential. Use its spec field if one exists'"
                       - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri nova_metadata_host nova_metadata_insecure ovn_nb_connection ovn_sb_connection ovsdb_connection '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(designate/url)$'))"
-                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                        messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls where the service sends passwords, tokens or files. Reference dependencies in the spec instead'"
                       - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
+                        messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls authentication or authorization. Use policyOverrides or assign roles in Keystone instead'"
                       - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user api_extensions_path core_plugin dhcp_driver dnsmasq_config_file kill_scripts_path network_scheduler_driver quota_driver root_helper root_helper_daemon router_scheduler_driver '.contains(' ' + self.key + ' '))"
-                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                        messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls which code runs or with which privileges. Build the change into the image instead'"
                       - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
-                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                        messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because a custom log format can prevent the operator from redacting passwords'"
                       - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username mechanism_drivers ovn_metadata_enabled bind_host bind_port state_path '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
-                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                        messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because the operator manages it. Use its spec field if one exists'"
                       - rule: "!(' external_dns_driver firewall_driver interface_driver ipam_driver service_plugins '.contains(' ' + self.key + ' ')) || has(self.value) && self.value.matches('^[^.]*$')"
-                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must have a value with short plugin or driver names, such as trunk. Python module paths are not allowed, because they can load arbitrary code'"
+                        messageExpression: "'[' + self.section + '] ' + self.key + ' must have a value with short plugin or driver names, such as trunk. Python module paths are not allowed, because they can load arbitrary code'"
                       - rule: "!self.key.matches('[A-Z]')"
-                        messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                        messageExpression: "'[' + self.section + '] ' + self.key + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
                     properties:
                       file:
                         type: string
                         enum:
                           - neutron.conf
                           - ml2_conf.ini
-                        description: Name of the configuration file in which to set the option.
+                        description: Name of the configuration file.
                       section:
                         type: string
                         maxLength: 64
@@ -1016,7 +1016,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                             message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
-                        description: Section of the configuration file, without brackets, such as DEFAULT.
+                        description: Section without brackets, such as DEFAULT.
                       key:
                         type: string
                         maxLength: 64
@@ -1024,7 +1024,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[A-Za-z][\w.]*$')
                             message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
-                        description: Name of the configuration option, such as debug.
+                        description: Name of the option, such as debug.
                       value:
                         description: Value of the option, on a single line. Set exactly one of value, values and secretName.
                         type: string
@@ -1034,18 +1034,15 @@ spec:
                           - rule: "!self.matches('[\\r\\n\\x00]')"
                             message: each value must be a single line without NUL characters
                       values:
-                        description: Values of an option that can be repeated. The file gets one line for each value.
+                        description: Values of an option that can be repeated, each on a single line.
                         maxItems: 16
                         type: array
                         items:
                           type: string
                           maxLength: 1024
                           pattern: ^[^\r\n\x00]*$
-                          x-kubernetes-validations:
-                            - rule: "!self.matches('[\\r\\n\\x00]')"
-                              message: each value must be a single line without NUL characters
                       secretName:
-                        description: Name of a Secret that contains the value, in a key with the name of the option.
+                        description: Name of a Secret that has the value under the name of the option.
                         type: string
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1120,7 +1117,7 @@ spec:
               description: Desired state of the Neutron resource.
               x-kubernetes-validations:
                 - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                  message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                  message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                 - rule: "!has(self.novaMetadataProtocol) || self.novaMetadataProtocol == 'http' || has(self.tls)"
                   message: novaMetadataProtocol must not be https unless spec.tls is set, because the metadata agent verifies the Nova metadata API with the CA from spec.tls
                 - rule: "!has(self.image) || !self.image.matches('(^|/)neutron-server(:[^/@]*)?@')"

@@ -198,8 +198,8 @@ spec:
                 resources:
                   x-kubernetes-validations:
                     - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                      message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                  description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                      message: each entry of requests must not exceed the same entry of limits
+                  description: Requests and limits of each container. Defaults to requests and no limits.
                   type: object
                   properties:
                     requests:
@@ -210,8 +210,8 @@ spec:
                         - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                           message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                         - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                      description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                      description: Reserved amounts of cpu, memory and ephemeral-storage.
                       type: object
                       additionalProperties:
                         maxLength: 32
@@ -224,8 +224,8 @@ spec:
                         - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                           message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                         - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                      description: Maximum amounts of the same resources that each container can use.
+                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                      description: Maximum amounts of the same resources.
                       type: object
                       additionalProperties:
                         maxLength: 32

@@ -170,7 +170,7 @@ spec:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: the name of an OpenStackBackupSchedule must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 availability:
-                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon run 2 replicas each. An API that stores data on a PersistentVolumeClaim keeps 1 replica. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot return to Single after a cluster has started. Defaults to Single.
+                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon run 2 replicas each. An API that stores data on a ReadWriteOnce volume keeps 1 replica. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot return to Single after a cluster has started. Defaults to Single.
                   type: string
                   enum:
                     - Single
@@ -719,7 +719,7 @@ spec:
                           novaCompute:
                             x-kubernetes-validations:
                               - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                                message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                                message: each entry of requests must not exceed the same entry of limits
                             description: Resources of nova-compute. They do not apply to instances.
                             type: object
                             properties:
@@ -731,8 +731,8 @@ spec:
                                   - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                                     message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                                   - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                                    message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                                description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                                    message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                                description: Reserved amounts of cpu, memory and ephemeral-storage.
                                 type: object
                                 additionalProperties:
                                   maxLength: 32
@@ -745,8 +745,8 @@ spec:
                                   - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                                     message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                                   - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                                    message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                                description: Maximum amounts of the same resources that each container can use.
+                                    message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                                description: Maximum amounts of the same resources.
                                 type: object
                                 additionalProperties:
                                   maxLength: 32
@@ -754,7 +754,7 @@ spec:
                           ovnController:
                             x-kubernetes-validations:
                               - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                                message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                                message: each entry of requests must not exceed the same entry of limits
                             description: Resources of ovn-controller.
                             type: object
                             properties:
@@ -766,8 +766,8 @@ spec:
                                   - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                                     message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                                   - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                                    message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                                description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                                    message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                                description: Reserved amounts of cpu, memory and ephemeral-storage.
                                 type: object
                                 additionalProperties:
                                   maxLength: 32
@@ -780,8 +780,8 @@ spec:
                                   - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                                     message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                                   - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                                    message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                                description: Maximum amounts of the same resources that each container can use.
+                                    message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                                description: Maximum amounts of the same resources.
                                 type: object
                                 additionalProperties:
                                   maxLength: 32
@@ -799,31 +799,31 @@ spec:
                           type: object
                           x-kubernetes-validations:
                             - rule: (has(self.value) != has(self.values)) != has(self.secretName) && !(has(self.value) && has(self.values))
-                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set exactly one of value, values (a list) and secretName'"
+                              messageExpression: "'[' + self.section + '] ' + self.key + ' must set exactly one of value, values (a list) and secretName'"
                             - rule: "!has(self.values) || ' alias pci_alias reserved_huge_pages forward_bridge_interface device_spec '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
-                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                              messageExpression: "'[' + self.section + '] ' + self.key + ' must use value instead of values, because the option accepts only one value'"
                             - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url host_password metadata_proxy_shared_secret approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
-                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, even from a Secret, because it is a credential. Remove the option, and use the corresponding spec field if one exists'"
+                              messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, even from a Secret, because it is a credential. Use its spec field if one exists'"
                             - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri api_servers cloud_connector_url connection_uri endpoint_template host_ip injected_network_template live_migration_uri live_migration_inbound_addr migration_inbound_addr my_ip vendordata_dynamic_targets vendordata_jsonfile_path ovsdb_connection auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/web)$'))"
-                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                              messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls where the service sends passwords, tokens or files. Reference dependencies in the spec instead'"
                             - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required disable_deep_image_inspection server_listen vmdk_allowed_types auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
+                              messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls authentication or authorization. Use policyOverrides or assign roles in Keystone instead'"
                             - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user available_filters images_rbd_ceph_conf mkisofs_cmd quobyte_client_cfg rbd_ceph_conf virt_mkfs weight_classes hbaapi_lib_path rootwrap_config pybasedir api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(remote_debug/host|remote_debug/port|key_manager/backend)$'))"
-                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                              messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls which code runs or with which privileges. Build the change into the image instead'"
                             - rule: "!(' cpu_power_management cpu_power_management_strategy images_volume_group inject_partition passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path '.contains(' ' + self.key + ' '))"
-                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it gives instances access to host devices or changes the node for all workloads. Remove the option, and ask the node administrator to configure the nodes'"
+                              messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it gives instances access to host devices or changes the node for all workloads. Ask the node administrator to configure the nodes'"
                             - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
-                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                              messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because a custom log format can prevent the operator from redacting passwords'"
                             - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type tempdir state_path live_migration_scheme live_migration_tunnelled live_migration_with_native_tls images_rbd_pool rbd_secret_uuid '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host|libvirt/rbd_user)$'))"
-                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                              messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because the operator manages it. Use its spec field if one exists'"
                             - rule: "!self.key.matches('[A-Z]')"
-                              messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                              messageExpression: "'[' + self.section + '] ' + self.key + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
                           properties:
                             file:
                               type: string
                               enum:
                                 - nova.conf
-                              description: Name of the configuration file in which to set the option.
+                              description: Name of the configuration file.
                             section:
                               type: string
                               maxLength: 64
@@ -831,7 +831,7 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                   message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
-                              description: Section of the configuration file, without brackets, such as DEFAULT.
+                              description: Section without brackets, such as DEFAULT.
                             key:
                               type: string
                               maxLength: 64
@@ -839,7 +839,7 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                   message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
-                              description: Name of the configuration option, such as debug.
+                              description: Name of the option, such as debug.
                             value:
                               description: Value of the option, on a single line. Set exactly one of value, values and secretName.
                               type: string
@@ -849,18 +849,15 @@ spec:
                                 - rule: "!self.matches('[\\r\\n\\x00]')"
                                   message: each value must be a single line without NUL characters
                             values:
-                              description: Values of an option that can be repeated. The file gets one line for each value.
+                              description: Values of an option that can be repeated, each on a single line.
                               maxItems: 16
                               type: array
                               items:
                                 type: string
                                 maxLength: 1024
                                 pattern: ^[^\r\n\x00]*$
-                                x-kubernetes-validations:
-                                  - rule: "!self.matches('[\\r\\n\\x00]')"
-                                    message: each value must be a single line without NUL characters
                             secretName:
-                              description: Name of a Secret that contains the value, in a key with the name of the option.
+                              description: Name of a Secret that has the value under the name of the option.
                               type: string
                               maxLength: 253
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1015,7 +1012,7 @@ spec:
                       resources:
                         x-kubernetes-validations:
                           - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                            message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                            message: each entry of requests must not exceed the same entry of limits
                         description: Resources of each container. Each resource that is named here loses its previous request and limit.
                         type: object
                         properties:
@@ -1027,8 +1024,8 @@ spec:
                               - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                                 message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                               - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                                message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                            description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                                message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                            description: Reserved amounts of cpu, memory and ephemeral-storage.
                             type: object
                             additionalProperties:
                               maxLength: 32
@@ -1041,8 +1038,8 @@ spec:
                               - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                                 message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                               - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                                message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                            description: Maximum amounts of the same resources that each container can use.
+                                message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                            description: Maximum amounts of the same resources.
                             type: object
                             additionalProperties:
                               maxLength: 32
@@ -1378,19 +1375,19 @@ spec:
                     backupMaxAge: 48h
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                     - rule: "!has(self.external) || ((!has(self.replicas) || self.replicas == 1) && string(self.storage.size) == '10Gi' && !has(self.spread) && !has(self.extraConfig) && !has(self.storage.storageClassName))"
                       message: replicas, storage, spread and extraConfig must be omitted if external is set, because the operator runs no database server
                   description: Settings for the MariaDB custom resource that the control plane creates. MariaDB deploys the SQL database for the OpenStack services, as a single server or a Galera cluster, or connects them to an external server.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods. Defaults to 3 if spec.availability is HA. Otherwise defaults to 1, and kubectl scale on the component can change it.
                       type: integer
                       minimum: 0
                       maximum: 5
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -1398,7 +1395,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to the release with which the component first started.
                       type: string
                       enum:
                         - "2025.1"
@@ -1408,8 +1405,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -1420,8 +1417,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -1434,8 +1431,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -1445,7 +1442,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -1602,7 +1599,7 @@ spec:
                       maxLength: 32
                       x-kubernetes-int-or-string: true
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). Defaults to spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -1614,17 +1611,17 @@ spec:
                     clusterEnabled: false
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                   description: Settings for the RabbitMQ custom resource that the control plane creates. RabbitMQ deploys the message broker for Nova and Neutron, as a single server or a cluster.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods. Defaults to 3 if spec.availability is HA. Otherwise defaults to 1, and kubectl scale on the component can change it.
                       type: integer
                       minimum: 0
                       maximum: 5
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -1632,7 +1629,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to the release with which the component first started.
                       type: string
                       enum:
                         - "2025.1"
@@ -1642,8 +1639,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -1654,8 +1651,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -1668,8 +1665,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -1679,7 +1676,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -1772,7 +1769,7 @@ spec:
                           - key
                           - value
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). Defaults to spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -1781,17 +1778,17 @@ spec:
                   default: {}
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                   description: Settings for the Memcached custom resource that the control plane creates. Memcached deploys the cache that the OpenStack services use for authentication tokens.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods. Defaults to 2 if spec.availability is HA. Otherwise defaults to 1, and kubectl scale on the component can change it.
                       type: integer
                       minimum: 0
                       maximum: 3
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -1799,7 +1796,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to the release with which the component first started.
                       type: string
                       enum:
                         - "2025.1"
@@ -1809,8 +1806,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -1821,8 +1818,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -1835,8 +1832,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -1846,7 +1843,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -1876,7 +1873,7 @@ spec:
                         type: string
                         maxLength: 8192
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). Defaults to spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -1884,7 +1881,7 @@ spec:
                 ovnNetwork:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                     - rule: (!has(self.northboundDBReplicas) || self.northboundDBReplicas in [0, 1, 3, 5]) && (!has(self.southboundDBReplicas) || self.southboundDBReplicas in [0, 1, 3, 5])
                       message: northboundDBReplicas and southboundDBReplicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance
                     - rule: "!has(self.image) || !self.image.matches('(^|/)ovn-nb-db-server(:[^/@]*)?@')"
@@ -1893,7 +1890,7 @@ spec:
                   type: object
                   properties:
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -1901,7 +1898,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to the release with which the component first started.
                       type: string
                       enum:
                         - "2025.1"
@@ -1911,8 +1908,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -1923,8 +1920,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -1937,8 +1934,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -1948,7 +1945,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -2064,7 +2061,7 @@ spec:
                         - RollingUpdate
                         - OnDelete
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). Defaults to spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -2076,14 +2073,14 @@ spec:
                     extraConfig: []
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                     - rule: "!has(self.oidc) || !has(self.ldap) || self.ldap.all(each, each.domain != self.oidc.domain)"
                       message: oidc.domain must differ from every LDAP domain, because LDAP domains are read-only
                   description: Settings for the Keystone custom resource that the control plane creates. Keystone deploys the OpenStack Identity service, which provides authentication and the service catalog.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods. Defaults to 3 if spec.availability is HA. Otherwise defaults to 1, and kubectl scale on the component can change it.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2093,7 +2090,7 @@ spec:
                       minimum: 1
                       maximum: 64
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -2101,7 +2098,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to spec.release.
                       type: string
                       enum:
                         - "2025.1"
@@ -2111,8 +2108,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -2123,8 +2120,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -2137,8 +2134,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -2148,7 +2145,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -2190,7 +2187,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                          description: Name of a Secret with the password of the database user in the key `password`. Defaults to a generated password.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -2198,7 +2195,7 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). Defaults to spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -2795,7 +2792,7 @@ spec:
                         - publicURL
                     extraConfig:
                       default: []
-                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
+                      description: Options to set in the configuration files of the service. Options that the operator manages, and options for credentials, access control or code, are rejected.
                       maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
@@ -2807,31 +2804,31 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: (has(self.value) != has(self.values)) != has(self.secretName) && !(has(self.value) && has(self.values))
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set exactly one of value, values (a list) and secretName'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must set exactly one of value, values (a list) and secretName'"
                           - rule: "!has(self.values) || ' notification_opt_out '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url invalid_password_hash_secret_key '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, even from a Secret, because it is a credential. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, even from a Secret, because it is a credential. Use its spec field if one exists'"
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri debug_middleware idp_metadata_path sso_callback_template tls_req_cert trusted_dashboard public_endpoint '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(ldap/url)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls where the service sends passwords, tokens or files. Reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required additional_primary_auth_methods admin_project_domain_name admin_project_name allow_insecure_admin_trust_cross_project_credentials_access allow_insecure_application_credential_trust_escalation assertion_prefix issuer_attribute oauth2_authn_methods oauth2_cert_dn_mapping_id prohibited_implied_role remote_id_attribute trusted_issuer '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type|auth/methods)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls authentication or authorization. Use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user domain_config_dir xmlsec1_binary '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(auth/application_credential|auth/ec2credential|auth/external|auth/mapped|auth/oauth1)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls which code runs or with which privileges. Build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because a custom log format can prevent the operator from redacting passwords'"
                           - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username key_repository max_active_keys '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(credential/provider|receipt/provider|token/provider)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because the operator manages it. Use its spec field if one exists'"
                           - rule: "!self.key.matches('[A-Z]')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
                           - rule: "!(self.key in ['expiration', 'allow_expired_window'] && self.section.matches('(?i)^token$')) || has(self.value) && self.value.matches('^[0-9]{1,7}$')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must have a value that is an integer number of seconds, at most 9999999. The operator uses it to calculate how long to keep Fernet keys'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must have a value that is an integer number of seconds, at most 9999999. The operator uses it to calculate how long to keep Fernet keys'"
                         properties:
                           file:
                             type: string
                             enum:
                               - keystone.conf
-                            description: Name of the configuration file in which to set the option.
+                            description: Name of the configuration file.
                           section:
                             type: string
                             maxLength: 64
@@ -2839,7 +2836,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
-                            description: Section of the configuration file, without brackets, such as DEFAULT.
+                            description: Section without brackets, such as DEFAULT.
                           key:
                             type: string
                             maxLength: 64
@@ -2847,7 +2844,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
-                            description: Name of the configuration option, such as debug.
+                            description: Name of the option, such as debug.
                           value:
                             description: Value of the option, on a single line. Set exactly one of value, values and secretName.
                             type: string
@@ -2857,18 +2854,15 @@ spec:
                               - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of an option that can be repeated. The file gets one line for each value.
+                            description: Values of an option that can be repeated, each on a single line.
                             maxItems: 16
                             type: array
                             items:
                               type: string
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
-                              x-kubernetes-validations:
-                                - rule: "!self.matches('[\\r\\n\\x00]')"
-                                  message: each value must be a single line without NUL characters
                           secretName:
-                            description: Name of a Secret that contains the value, in a key with the name of the option.
+                            description: Name of a Secret that has the value under the name of the option.
                             type: string
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -2938,14 +2932,14 @@ spec:
                 designate:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                     - rule: "!has(self.image) || !self.image.matches('(^|/)designate-api(:[^/@]*)?@')"
                       message: image must use a tag instead of a digest, because the operator reuses the tag of the designate-api image to pull the other images of this service. To use digests, set spec.imagePins instead
                   description: Settings for the Designate custom resource that the control plane creates. Designate deploys the OpenStack DNS service, together with the BIND servers that serve its zones.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods. Defaults to 2 if spec.availability is HA. Otherwise defaults to 1, and kubectl scale on the component can change it.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2955,7 +2949,7 @@ spec:
                       minimum: 1
                       maximum: 64
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -2963,7 +2957,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to spec.release.
                       type: string
                       enum:
                         - "2025.1"
@@ -2973,8 +2967,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -2985,8 +2979,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -2999,8 +2993,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -3010,7 +3004,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -3052,7 +3046,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                          description: Name of a Secret with the password of the database user in the key `password`. Defaults to a generated password.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -3060,7 +3054,7 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). By default, removing this section keeps them, and deleting the control plane follows spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -3071,7 +3065,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
+                          description: Name of a Secret with the URL of an external RabbitMQ in the key `transport_url` (`rabbit://USER:PASSWORD@HOST:5672/VHOST`). Each host needs a user, a password and a port, and must not be an IPv6 address. Overrides rabbitmqRef.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -3131,7 +3125,7 @@ spec:
                             maxLength: 8192
                     extraConfig:
                       default: []
-                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
+                      description: Options to set in the configuration files of the service. Options that the operator manages, and options for credentials, access control or code, are rejected.
                       maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
@@ -3143,31 +3137,31 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: (has(self.value) != has(self.values)) != has(self.secretName) && !(has(self.value) && has(self.values))
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set exactly one of value, values (a list) and secretName'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must set exactly one of value, values (a list) and secretName'"
                           - rule: "!has(self.values) || ' format formatv4 formatv6 '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url backend_url '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, even from a Secret, because it is a credential. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, even from a Secret, because it is a credential. Use its spec field if one exists'"
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri api_base_uri endpoints http_proxy https_proxy '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls where the service sends passwords, tokens or files. Reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required auth_strategy maintenance_mode_role pecan_debug '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls authentication or authorization. Use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user allowed_remote_exmods allowed_rpc_exception_modules pybasedir root_helper '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls which code runs or with which privileges. Build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because a custom log format can prevent the operator from redacting passwords'"
                           - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username all_tcp control_exchange default_pool_id listen query_enforce_tsig state_path topic '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because the operator manages it. Use its spec field if one exists'"
                           - rule: "!(' emitter_type network_api notification_plugin quota_driver '.contains(' ' + self.key + ' ')) || has(self.value) && self.value.matches('^[^.]*$')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must have a value with short plugin or driver names, such as trunk. Python module paths are not allowed, because they can load arbitrary code'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must have a value with short plugin or driver names, such as trunk. Python module paths are not allowed, because they can load arbitrary code'"
                           - rule: "!self.key.matches('[A-Z]')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
                         properties:
                           file:
                             type: string
                             enum:
                               - designate.conf
-                            description: Name of the configuration file in which to set the option.
+                            description: Name of the configuration file.
                           section:
                             type: string
                             maxLength: 64
@@ -3175,7 +3169,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
-                            description: Section of the configuration file, without brackets, such as DEFAULT.
+                            description: Section without brackets, such as DEFAULT.
                           key:
                             type: string
                             maxLength: 64
@@ -3183,7 +3177,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
-                            description: Name of the configuration option, such as debug.
+                            description: Name of the option, such as debug.
                           value:
                             description: Value of the option, on a single line. Set exactly one of value, values and secretName.
                             type: string
@@ -3193,18 +3187,15 @@ spec:
                               - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of an option that can be repeated. The file gets one line for each value.
+                            description: Values of an option that can be repeated, each on a single line.
                             maxItems: 16
                             type: array
                             items:
                               type: string
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
-                              x-kubernetes-validations:
-                                - rule: "!self.matches('[\\r\\n\\x00]')"
-                                  message: each value must be a single line without NUL characters
                           secretName:
-                            description: Name of a Secret that contains the value, in a key with the name of the option.
+                            description: Name of a Secret that has the value under the name of the option.
                             type: string
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -3263,18 +3254,18 @@ spec:
                     extraConfig: []
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                     - rule: "!has(self.rbd) || !has(self.s3)"
                       message: rbd and s3 must not both be set, because Glance shows image locations with rbd, and an S3 location can contain the key
                     - rule: "!has(self.s3) || !has(self.extraConfig) || self.extraConfig.all(entry, entry.key != 'show_image_direct_url')"
                       message: extraConfig must not set show_image_direct_url if s3 is set, because an S3 location can contain the key
-                    - rule: "!has(self.replicas) || self.replicas <= 1 || (has(self.rbd) && !self.rbd.keepFileStore) || (has(self.s3) && !self.s3.keepFileStore)"
-                      message: replicas must be 0 or 1, because only one Glance Pod can write to the image volume. To run more replicas, set rbd or s3 without keepFileStore
+                    - rule: "!has(self.replicas) || self.replicas <= 1 || (has(self.rbd) && !self.rbd.keepFileStore) || (has(self.s3) && !self.s3.keepFileStore) || (has(self.storage.accessMode) && self.storage.accessMode == 'ReadWriteMany')"
+                      message: replicas must be 0 or 1, because only one Glance Pod can mount a ReadWriteOnce volume. To run more replicas, use storage.accessMode ReadWriteMany, or set rbd or s3 without keepFileStore
                   description: Settings for the Glance custom resource that the control plane creates. Glance deploys the OpenStack Image service, which stores the disk images that instances boot from.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 2, unless the API stores data on a PersistentVolumeClaim. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods. Defaults to 2 if spec.availability is HA, unless the API stores data on a ReadWriteOnce volume. Otherwise defaults to 1, and kubectl scale on the component can change it.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3284,7 +3275,7 @@ spec:
                       minimum: 1
                       maximum: 64
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -3292,7 +3283,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to spec.release.
                       type: string
                       enum:
                         - "2025.1"
@@ -3302,8 +3293,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -3314,8 +3305,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -3328,8 +3319,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -3339,7 +3330,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -3381,7 +3372,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                          description: Name of a Secret with the password of the database user in the key `password`. Defaults to a generated password.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -3389,13 +3380,13 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). Defaults to spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
                         - Delete
                     storage:
-                      description: Size and StorageClass of the persistent volume that stores the images. If rbd or s3 is set, the volume is used only with keepFileStore.
+                      description: Persistent volume that stores the images. With accessMode ReadWriteMany, Glance can run several replicas. If rbd or s3 is set, the volume is used only with keepFileStore.
                       default: {}
                       type: object
                       properties:
@@ -3415,6 +3406,12 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                        accessMode:
+                          description: Access mode of the volume. ReadWriteMany lets several nodes mount it, and needs a StorageClass that supports it, such as NFS. Immutable once the volume may hold data. Defaults to ReadWriteOnce.
+                          type: string
+                          enum:
+                            - ReadWriteOnce
+                            - ReadWriteMany
                     rbd:
                       description: If set, Glance stores images in Ceph and can run several replicas. Requires spec.ceph. Without rbd and s3, Glance stores images on one persistent volume.
                       type: object
@@ -3450,7 +3447,7 @@ spec:
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                         keepFileStore:
                           default: false
-                          description: Whether Glance also serves the images on its persistent volume, so that you can copy them to Ceph. Glance is then limited to one replica. Defaults to false.
+                          description: Whether Glance also serves the images on its persistent volume, so that you can copy them to Ceph. A ReadWriteOnce volume limits Glance to one replica. Defaults to false.
                           type: boolean
                     s3:
                       description: If set, Glance stores images in an S3 bucket and can run several replicas. Cannot be combined with rbd.
@@ -3491,7 +3488,7 @@ spec:
                           description: Name of a Secret with the keys accessKeyID and secretAccessKey. If the Secret also has the key ca.crt, only that CA is trusted.
                         keepFileStore:
                           default: false
-                          description: Whether Glance also serves the images on its persistent volume, so that you can copy them to S3. Glance is then limited to one replica. Defaults to false.
+                          description: Whether Glance also serves the images on its persistent volume, so that you can copy them to S3. A ReadWriteOnce volume limits Glance to one replica. Defaults to false.
                           type: boolean
                       required:
                         - endpoint
@@ -3517,7 +3514,7 @@ spec:
                                 message: each entry of webDownloadHosts must be a hostname without a scheme, port or wildcard, such as cloud-images.ubuntu.com
                     extraConfig:
                       default: []
-                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
+                      description: Options to set in the configuration files of the service. Options that the operator manages, and options for credentials, access control or code, are rejected.
                       maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
@@ -3529,29 +3526,29 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: (has(self.value) != has(self.values)) != has(self.secretName) && !(has(self.value) && has(self.values))
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set exactly one of value, values (a list) and secretName'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must set exactly one of value, values (a list) and secretName'"
                           - rule: "!has(self.values) || ' vmware_datastores '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url cinder_store_application_credential_id cinder_store_application_credential_secret cinder_store_password metadata_encryption_key s3_store_access_key s3_store_secret_key swift_store_application_credential_id swift_store_application_credential_secret swift_store_key swift_store_user vmware_server_password approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, even from a Secret, because it is a credential. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, even from a Secret, because it is a credential. Use its spec field if one exists'"
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri cinder_api_insecure cinder_endpoint_template cinder_store_auth_address http_proxy_information https_insecure s3_store_host swift_store_auth_address swift_store_auth_insecure swift_store_config_file swift_store_endpoint vmware_api_insecure vmware_insecure vmware_server_host worker_self_reference_url public_endpoint auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls where the service sends passwords, tokens or files. Reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required property_protection_file show_multiple_locations vmdk_allowed_types allow_anonymous_access '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type|paste_deploy/flavor)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls authentication or authorization. Use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user pydev_worker_debug_host pydev_worker_debug_port python_interpreter rbd_store_ceph_conf hbaapi_lib_path rootwrap_config api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(key_manager/backend)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls which code runs or with which privileges. Build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because a custom log format can prevent the operator from redacting passwords'"
                           - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username default_backend default_store enabled_backends filesystem_store_datadir filesystem_store_datadirs node_staging_uri stores bind_host bind_port rbd_store_pool rbd_store_user s3_store_bucket s3_store_large_object_size '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because the operator manages it. Use its spec field if one exists'"
                           - rule: "!self.key.matches('[A-Z]')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
                         properties:
                           file:
                             type: string
                             enum:
                               - glance-api.conf
-                            description: Name of the configuration file in which to set the option.
+                            description: Name of the configuration file.
                           section:
                             type: string
                             maxLength: 64
@@ -3559,7 +3556,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
-                            description: Section of the configuration file, without brackets, such as DEFAULT.
+                            description: Section without brackets, such as DEFAULT.
                           key:
                             type: string
                             maxLength: 64
@@ -3567,7 +3564,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
-                            description: Name of the configuration option, such as debug.
+                            description: Name of the option, such as debug.
                           value:
                             description: Value of the option, on a single line. Set exactly one of value, values and secretName.
                             type: string
@@ -3577,18 +3574,15 @@ spec:
                               - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of an option that can be repeated. The file gets one line for each value.
+                            description: Values of an option that can be repeated, each on a single line.
                             maxItems: 16
                             type: array
                             items:
                               type: string
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
-                              x-kubernetes-validations:
-                                - rule: "!self.matches('[\\r\\n\\x00]')"
-                                  message: each value must be a single line without NUL characters
                           secretName:
-                            description: Name of a Secret that contains the value, in a key with the name of the option.
+                            description: Name of a Secret that has the value under the name of the option.
                             type: string
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -3658,7 +3652,7 @@ spec:
                 cinder:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                     - rule: "!has(self.backup) || self.backup.user != self.rbd.user || self.backup.secretName == self.rbd.secretName"
                       message: backup.secretName must equal rbd.secretName if both fields name the same user, because a user has one key
                     - rule: "!has(self.image) || !self.image.matches('(^|/)cinder-api(:[^/@]*)?@')"
@@ -3667,7 +3661,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods. Defaults to 2 if spec.availability is HA. Otherwise defaults to 1, and kubectl scale on the component can change it.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3677,7 +3671,7 @@ spec:
                       minimum: 1
                       maximum: 64
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -3685,7 +3679,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to spec.release.
                       type: string
                       enum:
                         - "2025.1"
@@ -3695,8 +3689,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -3707,8 +3701,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -3721,8 +3715,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -3732,7 +3726,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -3774,7 +3768,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                          description: Name of a Secret with the password of the database user in the key `password`. Defaults to a generated password.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -3782,7 +3776,7 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). By default, removing this section keeps them, and deleting the control plane follows spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -3793,7 +3787,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
+                          description: Name of a Secret with the URL of an external RabbitMQ in the key `transport_url` (`rabbit://USER:PASSWORD@HOST:5672/VHOST`). Each host needs a user, a password and a port, and must not be an IPv6 address. Overrides rabbitmqRef.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -3904,7 +3898,7 @@ spec:
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     extraConfig:
                       default: []
-                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
+                      description: Options to set in the configuration files of the service. Options that the operator manages, and options for credentials, access control or code, are rejected.
                       maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
@@ -3916,29 +3910,29 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: (has(self.value) != has(self.values)) != has(self.secretName) && !(has(self.value) && has(self.values))
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set exactly one of value, values (a list) and secretName'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must set exactly one of value, values (a list) and secretName'"
                           - rule: "!has(self.values) || ' excluded_domain_ip netapp_replication_aggregate_map vmware_cluster_name vmware_storage_profile '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url backend_url backup_gcs_proxy_url backup_s3_sse_customer_key backup_s3_store_access_key backup_s3_store_secret_key backup_swift_key chap_password cisco_fc_fabric_password fc_fabric_password gpfs_user_password hitachi_mirror_auth_password hitachi_mirror_rest_password hpe3par_password kioxia_token lightos_jwt macrosan_replication_password macrosan_sdas_password metro_san_password nas_password netapp_ca_certificate_file netapp_certificate_file netapp_password netapp_private_key_file nexenta_password nexenta_rest_password pure_api_token u4p_failover_target rbd_iscsi_api_password replication_device san_password secondary_san_password spdk_rpc_password synology_one_time_pass synology_password vast_api_token vmstore_password vmware_host_password zadara_access_key approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, even from a Secret, because it is a credential. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, even from a Secret, because it is a credential. Use its spec field if one exists'"
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri glance_api_insecure glance_api_servers glance_catalog_info public_endpoint token_auth_url auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls where the service sends passwords, tokens or files. Reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required allowed_direct_url_schemes auth_strategy vmdk_allowed_types '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls authentication or authorization. Use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user backup_api_class backup_ceph_conf backup_driver backup_manager compute_api_class consistencygroup_api_class group_api_class monkey_patch monkey_patch_modules osapi_volume_extension quota_driver rbd_ceph_conf rootwrap_config scheduler_driver scheduler_host_manager scheduler_manager scheduler_weight_handler transfer_api_class volume_api_class volume_driver volume_manager zone_driver fc_san_lookup_service api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(key_manager/backend)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls which code runs or with which privileges. Build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because a custom log format can prevent the operator from redacting passwords'"
                           - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username backend_host backup_ceph_pool backup_ceph_user cluster default_volume_type enabled_backends rbd_cluster_name rbd_pool rbd_secret_uuid rbd_user report_interval state_path volume_backend_name '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because the operator manages it. Use its spec field if one exists'"
                           - rule: "!self.key.matches('[A-Z]')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
                         properties:
                           file:
                             type: string
                             enum:
                               - cinder.conf
-                            description: Name of the configuration file in which to set the option.
+                            description: Name of the configuration file.
                           section:
                             type: string
                             maxLength: 64
@@ -3946,7 +3940,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
-                            description: Section of the configuration file, without brackets, such as DEFAULT.
+                            description: Section without brackets, such as DEFAULT.
                           key:
                             type: string
                             maxLength: 64
@@ -3954,7 +3948,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
-                            description: Name of the configuration option, such as debug.
+                            description: Name of the option, such as debug.
                           value:
                             description: Value of the option, on a single line. Set exactly one of value, values and secretName.
                             type: string
@@ -3964,18 +3958,15 @@ spec:
                               - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of an option that can be repeated. The file gets one line for each value.
+                            description: Values of an option that can be repeated, each on a single line.
                             maxItems: 16
                             type: array
                             items:
                               type: string
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
-                              x-kubernetes-validations:
-                                - rule: "!self.matches('[\\r\\n\\x00]')"
-                                  message: each value must be a single line without NUL characters
                           secretName:
-                            description: Name of a Secret that contains the value, in a key with the name of the option.
+                            description: Name of a Secret that has the value under the name of the option.
                             type: string
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -4064,12 +4055,12 @@ spec:
                     extraConfig: []
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                   description: Settings for the Placement custom resource that the control plane creates. Placement deploys the OpenStack Placement service, which tracks the inventory and usage of compute resources.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods. Defaults to 2 if spec.availability is HA. Otherwise defaults to 1, and kubectl scale on the component can change it.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -4079,7 +4070,7 @@ spec:
                       minimum: 1
                       maximum: 64
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -4087,7 +4078,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to spec.release.
                       type: string
                       enum:
                         - "2025.1"
@@ -4097,8 +4088,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -4109,8 +4100,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -4123,8 +4114,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -4134,7 +4125,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -4176,7 +4167,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                          description: Name of a Secret with the password of the database user in the key `password`. Defaults to a generated password.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -4184,14 +4175,14 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). Defaults to spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
                         - Delete
                     extraConfig:
                       default: []
-                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
+                      description: Options to set in the configuration files of the service. Options that the operator manages, and options for credentials, access control or code, are rejected.
                       maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
@@ -4203,29 +4194,29 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: (has(self.value) != has(self.values)) != has(self.secretName) && !(has(self.value) && has(self.values))
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set exactly one of value, values (a list) and secretName'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must set exactly one of value, values (a list) and secretName'"
                           - rule: "!has(self.values) || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, even from a Secret, because it is a credential. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, even from a Secret, because it is a credential. Use its spec field if one exists'"
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls where the service sends passwords, tokens or files. Reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls authentication or authorization. Use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user pybasedir '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls which code runs or with which privileges. Build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because a custom log format can prevent the operator from redacting passwords'"
                           - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username tempdir state_path '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because the operator manages it. Use its spec field if one exists'"
                           - rule: "!self.key.matches('[A-Z]')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
                         properties:
                           file:
                             type: string
                             enum:
                               - placement.conf
-                            description: Name of the configuration file in which to set the option.
+                            description: Name of the configuration file.
                           section:
                             type: string
                             maxLength: 64
@@ -4233,7 +4224,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
-                            description: Section of the configuration file, without brackets, such as DEFAULT.
+                            description: Section without brackets, such as DEFAULT.
                           key:
                             type: string
                             maxLength: 64
@@ -4241,7 +4232,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
-                            description: Name of the configuration option, such as debug.
+                            description: Name of the option, such as debug.
                           value:
                             description: Value of the option, on a single line. Set exactly one of value, values and secretName.
                             type: string
@@ -4251,18 +4242,15 @@ spec:
                               - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of an option that can be repeated. The file gets one line for each value.
+                            description: Values of an option that can be repeated, each on a single line.
                             maxItems: 16
                             type: array
                             items:
                               type: string
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
-                              x-kubernetes-validations:
-                                - rule: "!self.matches('[\\r\\n\\x00]')"
-                                  message: each value must be a single line without NUL characters
                           secretName:
-                            description: Name of a Secret that contains the value, in a key with the name of the option.
+                            description: Name of a Secret that has the value under the name of the option.
                             type: string
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -4310,14 +4298,14 @@ spec:
                     extraConfig: []
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                     - rule: "!has(self.image) || !self.image.matches('(^|/)neutron-server(:[^/@]*)?@')"
                       message: image must use a tag instead of a digest, because the operator reuses the tag of the neutron-server image to pull the other images of this service. To use digests, set spec.imagePins instead
                   description: Settings for the Neutron custom resource that the control plane creates. Neutron deploys the OpenStack Networking service, which manages networks, subnets, ports and routers with OVN.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods. Defaults to 2 if spec.availability is HA. Otherwise defaults to 1, and kubectl scale on the component can change it.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -4327,7 +4315,7 @@ spec:
                       minimum: 1
                       maximum: 64
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -4335,7 +4323,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to spec.release.
                       type: string
                       enum:
                         - "2025.1"
@@ -4345,8 +4333,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -4357,8 +4345,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -4371,8 +4359,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -4382,7 +4370,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -4424,7 +4412,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                          description: Name of a Secret with the password of the database user in the key `password`. Defaults to a generated password.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -4432,7 +4420,7 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). Defaults to spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -4443,7 +4431,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
+                          description: Name of a Secret with the URL of an external RabbitMQ in the key `transport_url` (`rabbit://USER:PASSWORD@HOST:5672/VHOST`). Each host needs a user, a password and a port, and must not be an IPv6 address. Overrides rabbitmqRef.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -4552,7 +4540,7 @@ spec:
                           message: the name of a PriorityClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     extraConfig:
                       default: []
-                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
+                      description: Options to set in the configuration files of the service. Options that the operator manages, and options for credentials, access control or code, are rejected.
                       maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
@@ -4564,32 +4552,32 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: (has(self.value) != has(self.values)) != has(self.secretName) && !(has(self.value) && has(self.values))
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set exactly one of value, values (a list) and secretName'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must set exactly one of value, values (a list) and secretName'"
                           - rule: "!has(self.values) || ' service_provider forward_bridge_interface '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url ha_vrrp_auth_password metadata_proxy_shared_secret '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, even from a Secret, because it is a credential. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, even from a Secret, because it is a credential. Use its spec field if one exists'"
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri nova_metadata_host nova_metadata_insecure ovn_nb_connection ovn_sb_connection ovsdb_connection '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(designate/url)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls where the service sends passwords, tokens or files. Reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls authentication or authorization. Use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user api_extensions_path core_plugin dhcp_driver dnsmasq_config_file kill_scripts_path network_scheduler_driver quota_driver root_helper root_helper_daemon router_scheduler_driver '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls which code runs or with which privileges. Build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because a custom log format can prevent the operator from redacting passwords'"
                           - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username mechanism_drivers ovn_metadata_enabled bind_host bind_port state_path '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because the operator manages it. Use its spec field if one exists'"
                           - rule: "!(' external_dns_driver firewall_driver interface_driver ipam_driver service_plugins '.contains(' ' + self.key + ' ')) || has(self.value) && self.value.matches('^[^.]*$')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must have a value with short plugin or driver names, such as trunk. Python module paths are not allowed, because they can load arbitrary code'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must have a value with short plugin or driver names, such as trunk. Python module paths are not allowed, because they can load arbitrary code'"
                           - rule: "!self.key.matches('[A-Z]')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
                         properties:
                           file:
                             type: string
                             enum:
                               - neutron.conf
                               - ml2_conf.ini
-                            description: Name of the configuration file in which to set the option.
+                            description: Name of the configuration file.
                           section:
                             type: string
                             maxLength: 64
@@ -4597,7 +4585,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
-                            description: Section of the configuration file, without brackets, such as DEFAULT.
+                            description: Section without brackets, such as DEFAULT.
                           key:
                             type: string
                             maxLength: 64
@@ -4605,7 +4593,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
-                            description: Name of the configuration option, such as debug.
+                            description: Name of the option, such as debug.
                           value:
                             description: Value of the option, on a single line. Set exactly one of value, values and secretName.
                             type: string
@@ -4615,18 +4603,15 @@ spec:
                               - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of an option that can be repeated. The file gets one line for each value.
+                            description: Values of an option that can be repeated, each on a single line.
                             maxItems: 16
                             type: array
                             items:
                               type: string
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
-                              x-kubernetes-validations:
-                                - rule: "!self.matches('[\\r\\n\\x00]')"
-                                  message: each value must be a single line without NUL characters
                           secretName:
-                            description: Name of a Secret that contains the value, in a key with the name of the option.
+                            description: Name of a Secret that has the value under the name of the option.
                             type: string
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -4697,7 +4682,7 @@ spec:
                     extraConfig: []
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                     - rule: self.cellName != 'cell0'
                       message: cellName must not be cell0, which Nova reserves for instances that could not be scheduled. Use a different name, such as cell1
                     - rule: self.virtType == 'fake' || !has(self.computeReplicas)
@@ -4714,7 +4699,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods. Defaults to 2 if spec.availability is HA. Otherwise defaults to 1, and kubectl scale on the component can change it.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -4724,7 +4709,7 @@ spec:
                       minimum: 1
                       maximum: 64
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -4732,7 +4717,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to spec.release.
                       type: string
                       enum:
                         - "2025.1"
@@ -4742,8 +4727,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -4754,8 +4739,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -4768,8 +4753,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -4779,7 +4764,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -4821,7 +4806,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                          description: Name of a Secret with the password of the database user in the key `password`. Defaults to a generated password.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -4829,7 +4814,7 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). Defaults to spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -4840,7 +4825,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
+                          description: Name of a Secret with the URL of an external RabbitMQ in the key `transport_url` (`rabbit://USER:PASSWORD@HOST:5672/VHOST`). Each host needs a user, a password and a port, and must not be an IPv6 address. Overrides rabbitmqRef.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -4949,7 +4934,7 @@ spec:
                         maxLength: 16384
                     extraConfig:
                       default: []
-                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
+                      description: Options to set in the configuration files of the service. Options that the operator manages, and options for credentials, access control or code, are rejected.
                       maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
@@ -4961,31 +4946,31 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: (has(self.value) != has(self.values)) != has(self.secretName) && !(has(self.value) && has(self.values))
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set exactly one of value, values (a list) and secretName'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must set exactly one of value, values (a list) and secretName'"
                           - rule: "!has(self.values) || ' alias pci_alias reserved_huge_pages forward_bridge_interface '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url host_password metadata_proxy_shared_secret approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, even from a Secret, because it is a credential. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, even from a Secret, because it is a credential. Use its spec field if one exists'"
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri api_servers cloud_connector_url connection_uri endpoint_template host_ip injected_network_template live_migration_uri live_migration_inbound_addr migration_inbound_addr my_ip vendordata_dynamic_targets vendordata_jsonfile_path ovsdb_connection auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/web)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls where the service sends passwords, tokens or files. Reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required disable_deep_image_inspection server_listen vmdk_allowed_types auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls authentication or authorization. Use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user available_filters images_rbd_ceph_conf mkisofs_cmd quobyte_client_cfg rbd_ceph_conf virt_mkfs weight_classes hbaapi_lib_path rootwrap_config pybasedir api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(remote_debug/host|remote_debug/port|key_manager/backend)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls which code runs or with which privileges. Build the change into the image instead'"
                           - rule: "!(' cpu_power_management cpu_power_management_strategy images_volume_group inject_partition passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path device_spec '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it gives instances access to host devices or changes the node for all workloads. Remove the option, and ask the node administrator to configure the nodes'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it gives instances access to host devices or changes the node for all workloads. Ask the node administrator to configure the nodes'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because a custom log format can prevent the operator from redacting passwords'"
                           - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type tempdir state_path live_migration_scheme live_migration_tunnelled live_migration_with_native_tls images_rbd_pool rbd_secret_uuid '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host|libvirt/rbd_user)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because the operator manages it. Use its spec field if one exists'"
                           - rule: "!self.key.matches('[A-Z]')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
                         properties:
                           file:
                             type: string
                             enum:
                               - nova.conf
-                            description: Name of the configuration file in which to set the option.
+                            description: Name of the configuration file.
                           section:
                             type: string
                             maxLength: 64
@@ -4993,7 +4978,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
-                            description: Section of the configuration file, without brackets, such as DEFAULT.
+                            description: Section without brackets, such as DEFAULT.
                           key:
                             type: string
                             maxLength: 64
@@ -5001,7 +4986,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
-                            description: Name of the configuration option, such as debug.
+                            description: Name of the option, such as debug.
                           value:
                             description: Value of the option, on a single line. Set exactly one of value, values and secretName.
                             type: string
@@ -5011,18 +4996,15 @@ spec:
                               - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of an option that can be repeated. The file gets one line for each value.
+                            description: Values of an option that can be repeated, each on a single line.
                             maxItems: 16
                             type: array
                             items:
                               type: string
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
-                              x-kubernetes-validations:
-                                - rule: "!self.matches('[\\r\\n\\x00]')"
-                                  message: each value must be a single line without NUL characters
                           secretName:
-                            description: Name of a Secret that contains the value, in a key with the name of the option.
+                            description: Name of a Secret that has the value under the name of the option.
                             type: string
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -5111,12 +5093,12 @@ spec:
                 barbican:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                   description: Settings for the Barbican custom resource that the control plane creates. Barbican deploys the OpenStack Key Manager service, which stores keys, passwords and certificates for users.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods. Defaults to 2 if spec.availability is HA. Otherwise defaults to 1, and kubectl scale on the component can change it.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -5126,7 +5108,7 @@ spec:
                       minimum: 1
                       maximum: 64
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -5134,7 +5116,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to spec.release.
                       type: string
                       enum:
                         - "2025.1"
@@ -5144,8 +5126,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -5156,8 +5138,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -5170,8 +5152,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -5181,7 +5163,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -5223,7 +5205,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                          description: Name of a Secret with the password of the database user in the key `password`. Defaults to a generated password.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -5231,14 +5213,14 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). By default, removing this section keeps them, and deleting the control plane follows spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
                         - Delete
                     extraConfig:
                       default: []
-                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
+                      description: Options to set in the configuration files of the service. Options that the operator manages, and options for credentials, access control or code, are rejected.
                       maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
@@ -5250,29 +5232,29 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: (has(self.value) != has(self.values)) != has(self.secretName) && !(has(self.value) && has(self.values))
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set exactly one of value, values (a list) and secretName'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must set exactly one of value, values (a list) and secretName'"
                           - rule: "!has(self.values) || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url kek login nss_password approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, even from a Secret, because it is a credential. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, even from a Secret, because it is a credential. Use its spec field if one exists'"
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(dogtag_plugin/dogtag_host|kmip_plugin/host)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls where the service sends passwords, tokens or files. Reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required admin_role allow_anonymous_access '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls authentication or authorization. Use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user library_path sql_pool_class api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(crypto/namespace|secretstore/namespace|key_manager/backend)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls which code runs or with which privileges. Build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because a custom log format can prevent the operator from redacting passwords'"
                           - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username enabled_crypto_plugins enabled_secretstore_plugins host_href '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because the operator manages it. Use its spec field if one exists'"
                           - rule: "!self.key.matches('[A-Z]')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
                         properties:
                           file:
                             type: string
                             enum:
                               - barbican.conf
-                            description: Name of the configuration file in which to set the option.
+                            description: Name of the configuration file.
                           section:
                             type: string
                             maxLength: 64
@@ -5280,7 +5262,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
-                            description: Section of the configuration file, without brackets, such as DEFAULT.
+                            description: Section without brackets, such as DEFAULT.
                           key:
                             type: string
                             maxLength: 64
@@ -5288,7 +5270,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
-                            description: Name of the configuration option, such as debug.
+                            description: Name of the option, such as debug.
                           value:
                             description: Value of the option, on a single line. Set exactly one of value, values and secretName.
                             type: string
@@ -5298,18 +5280,15 @@ spec:
                               - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of an option that can be repeated. The file gets one line for each value.
+                            description: Values of an option that can be repeated, each on a single line.
                             maxItems: 16
                             type: array
                             items:
                               type: string
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
-                              x-kubernetes-validations:
-                                - rule: "!self.matches('[\\r\\n\\x00]')"
-                                  message: each value must be a single line without NUL characters
                           secretName:
-                            description: Name of a Secret that contains the value, in a key with the name of the option.
+                            description: Name of a Secret that has the value under the name of the option.
                             type: string
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -5348,14 +5327,14 @@ spec:
                 heat:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                     - rule: "!has(self.image) || !self.image.matches('(^|/)heat-api(:[^/@]*)?@')"
                       message: image must use a tag instead of a digest, because the operator reuses the tag of the heat-api image to pull the other images of this service. To use digests, set spec.imagePins instead
                   description: Settings for the Heat custom resource that the control plane creates. Heat deploys the OpenStack Orchestration service, which creates stacks of resources from templates.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods. Defaults to 2 if spec.availability is HA. Otherwise defaults to 1, and kubectl scale on the component can change it.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -5365,7 +5344,7 @@ spec:
                       minimum: 1
                       maximum: 64
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -5373,7 +5352,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to spec.release.
                       type: string
                       enum:
                         - "2025.1"
@@ -5383,8 +5362,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -5395,8 +5374,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -5409,8 +5388,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -5420,7 +5399,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -5462,7 +5441,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                          description: Name of a Secret with the password of the database user in the key `password`. Defaults to a generated password.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -5470,7 +5449,7 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). By default, removing this section keeps them, and deleting the control plane follows spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -5481,7 +5460,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
+                          description: Name of a Secret with the URL of an external RabbitMQ in the key `transport_url` (`rabbit://USER:PASSWORD@HOST:5672/VHOST`). Each host needs a user, a password and a port, and must not be an IPv6 address. Overrides rabbitmqRef.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -5501,7 +5480,7 @@ spec:
                         maximum: 32
                     extraConfig:
                       default: []
-                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
+                      description: Options to set in the configuration files of the service. Options that the operator manages, and options for credentials, access control or code, are rejected.
                       maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
@@ -5513,29 +5492,29 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: (has(self.value) != has(self.values)) != has(self.secretName) && !(has(self.value) && has(self.values))
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set exactly one of value, values (a list) and secretName'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must set exactly one of value, values (a list) and secretName'"
                           - rule: "!has(self.values) || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url auth_encryption_key stack_domain_admin_password '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, even from a Secret, because it is a credential. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, even from a Secret, because it is a credential. Use its spec field if one exists'"
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri allowed_auth_uris heat_metadata_server_url heat_waitcondition_server_url multi_cloud '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(clients_heat/url|ec2authtoken/clouds)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls where the service sends passwords, tokens or files. Reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required allow_trusts_redelegation deferred_auth_method heat_stack_user_role token_response '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type|paste_deploy/flavor)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls authentication or authorization. Use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user cloud_backend environment_dir keystone_backend loadbalancer_template plugin_dirs template_dir '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls which code runs or with which privileges. Build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because a custom log format can prevent the operator from redacting passwords'"
                           - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username stack_domain_admin stack_user_domain stack_user_domain_id stack_user_domain_name '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because the operator manages it. Use its spec field if one exists'"
                           - rule: "!self.key.matches('[A-Z]')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
                         properties:
                           file:
                             type: string
                             enum:
                               - heat.conf
-                            description: Name of the configuration file in which to set the option.
+                            description: Name of the configuration file.
                           section:
                             type: string
                             maxLength: 64
@@ -5543,7 +5522,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
-                            description: Section of the configuration file, without brackets, such as DEFAULT.
+                            description: Section without brackets, such as DEFAULT.
                           key:
                             type: string
                             maxLength: 64
@@ -5551,7 +5530,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
-                            description: Name of the configuration option, such as debug.
+                            description: Name of the option, such as debug.
                           value:
                             description: Value of the option, on a single line. Set exactly one of value, values and secretName.
                             type: string
@@ -5561,18 +5540,15 @@ spec:
                               - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of an option that can be repeated. The file gets one line for each value.
+                            description: Values of an option that can be repeated, each on a single line.
                             maxItems: 16
                             type: array
                             items:
                               type: string
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
-                              x-kubernetes-validations:
-                                - rule: "!self.matches('[\\r\\n\\x00]')"
-                                  message: each value must be a single line without NUL characters
                           secretName:
-                            description: Name of a Secret that contains the value, in a key with the name of the option.
+                            description: Name of a Secret that has the value under the name of the option.
                             type: string
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -5651,14 +5627,14 @@ spec:
                 manila:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                     - rule: "!has(self.image) || !self.image.matches('(^|/)manila-api(:[^/@]*)?@')"
                       message: image must use a tag instead of a digest, because the operator reuses the tag of the manila-api image to pull the other images of this service. To use digests, set spec.imagePins instead
                   description: Settings for the Manila custom resource that the control plane creates. Manila deploys the OpenStack Shared File Systems service, which provides shares in CephFS.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods. Defaults to 2 if spec.availability is HA. Otherwise defaults to 1, and kubectl scale on the component can change it.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -5668,7 +5644,7 @@ spec:
                       minimum: 1
                       maximum: 64
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -5676,7 +5652,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to spec.release.
                       type: string
                       enum:
                         - "2025.1"
@@ -5686,8 +5662,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -5698,8 +5674,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -5712,8 +5688,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -5723,7 +5699,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -5765,7 +5741,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                          description: Name of a Secret with the password of the database user in the key `password`. Defaults to a generated password.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -5773,7 +5749,7 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). By default, removing this section keeps them, and deleting the control plane follows spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -5784,7 +5760,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
+                          description: Name of a Secret with the URL of an external RabbitMQ in the key `transport_url` (`rabbit://USER:PASSWORD@HOST:5672/VHOST`). Each host needs a user, a password and a port, and must not be an IPv6 address. Overrides rabbitmqRef.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -5838,7 +5814,7 @@ spec:
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     extraConfig:
                       default: []
-                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
+                      description: Options to set in the configuration files of the service. Options that the operator manages, and options for credentials, access control or code, are rejected.
                       maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
@@ -5850,29 +5826,29 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: (has(self.value) != has(self.values)) != has(self.secretName) && !(has(self.value) && has(self.values))
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set exactly one of value, values (a list) and secretName'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must set exactly one of value, values (a list) and secretName'"
                           - rule: "!has(self.values) || ' hpe3par_fpg netapp_flexgroup_pools '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url as13000_nas_password backend_url cephfs_ganesha_server_password emc_nas_password flashblade_api glusterfs_ganesha_server_password glusterfs_server_password gpfs_ssh_password hdfs_ssh_pw hitachi_hnas_password hitachi_hnas_ssh_private_key hitachi_hsp_password hpe3par_cifs_admin_access_password hpe3par_password hpe3par_san_password hpealletra_password infinibox_password infortrend_nas_password instorage_nas_password macrosan_nas_password maprfs_ssh_pw netapp_ca_certificate_file netapp_certificate_file netapp_password netapp_private_key_file nexenta_password qnap_nas_password quobyte_api_password service_instance_password tegile_nas_password vast_api_token vast_mgmt_password weka_org_admin_secret weka_password zfs_ssh_user_password zfssa_auth_password approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, even from a Secret, because it is a credential. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, even from a Secret, because it is a credential. Use its spec field if one exists'"
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(neutron/url)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls where the service sends passwords, tokens or files. Reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required admin_only_el_metadata admin_only_metadata auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls authentication or authorization. Use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user backup_driver backup_mount_template backup_share_mount_template backup_share_unmount_template backup_unmount_template cephfs_conf_path compute_api_class data_manager db_backend db_driver drivers_private_storage_class hook_drivers image_api_class interface_driver monkey_patch monkey_patch_modules network_api_class osapi_share_extension quota_driver rootwrap_config scheduler_driver scheduler_host_manager scheduler_json_config_location scheduler_manager share_api_class share_driver share_helpers share_manager share_mount_template share_unmount_template volume_api_class api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(quota/driver|key_manager/backend)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls which code runs or with which privileges. Build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because a custom log format can prevent the operator from redacting passwords'"
                           - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username cephfs_auth_id cephfs_cluster_name cephfs_filesystem_name cephfs_protocol_helper_type data_topic driver_handles_share_servers enabled_share_backends enabled_share_protocols scheduler_topic share_backend_name share_topic state_path '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because the operator manages it. Use its spec field if one exists'"
                           - rule: "!self.key.matches('[A-Z]')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
                         properties:
                           file:
                             type: string
                             enum:
                               - manila.conf
-                            description: Name of the configuration file in which to set the option.
+                            description: Name of the configuration file.
                           section:
                             type: string
                             maxLength: 64
@@ -5880,7 +5856,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
-                            description: Section of the configuration file, without brackets, such as DEFAULT.
+                            description: Section without brackets, such as DEFAULT.
                           key:
                             type: string
                             maxLength: 64
@@ -5888,7 +5864,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
-                            description: Name of the configuration option, such as debug.
+                            description: Name of the option, such as debug.
                           value:
                             description: Value of the option, on a single line. Set exactly one of value, values and secretName.
                             type: string
@@ -5898,18 +5874,15 @@ spec:
                               - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of an option that can be repeated. The file gets one line for each value.
+                            description: Values of an option that can be repeated, each on a single line.
                             maxItems: 16
                             type: array
                             items:
                               type: string
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
-                              x-kubernetes-validations:
-                                - rule: "!self.matches('[\\r\\n\\x00]')"
-                                  message: each value must be a single line without NUL characters
                           secretName:
-                            description: Name of a Secret that contains the value, in a key with the name of the option.
+                            description: Name of a Secret that has the value under the name of the option.
                             type: string
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -5991,14 +5964,14 @@ spec:
                 octavia:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                     - rule: "!has(self.image) || !self.image.matches('(^|/)octavia-api(:[^/@]*)?@')"
                       message: image must use a tag instead of a digest, because the operator reuses the tag of the octavia-api image to pull the other images of this service. To use digests, set spec.imagePins instead
                   description: Settings for the Octavia custom resource that the control plane creates. Octavia deploys the OpenStack Load Balancer service, which balances TCP, UDP and SCTP traffic with OVN.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods. Defaults to 2 if spec.availability is HA. Otherwise defaults to 1, and kubectl scale on the component can change it.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -6008,7 +5981,7 @@ spec:
                       minimum: 1
                       maximum: 64
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -6016,7 +5989,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to spec.release.
                       type: string
                       enum:
                         - "2025.1"
@@ -6026,8 +5999,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -6038,8 +6011,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -6052,8 +6025,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -6063,7 +6036,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -6105,7 +6078,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                          description: Name of a Secret with the password of the database user in the key `password`. Defaults to a generated password.
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -6113,14 +6086,14 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). By default, removing this section keeps them, and deleting the control plane follows spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
                         - Delete
                     extraConfig:
                       default: []
-                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
+                      description: Options to set in the configuration files of the service. Options that the operator manages, and options for credentials, access control or code, are rejected.
                       maxItems: 128
                       type: array
                       x-kubernetes-list-type: map
@@ -6132,29 +6105,29 @@ spec:
                         type: object
                         x-kubernetes-validations:
                           - rule: (has(self.value) != has(self.values)) != has(self.secretName) && !(has(self.value) && has(self.values))
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set exactly one of value, values (a list) and secretName'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must set exactly one of value, values (a list) and secretName'"
                           - rule: "!has(self.values) || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must use value instead of values, because the option accepts only one value'"
                           - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url approle_role_id approle_secret_id fixed_key root_token_id ca_private_key_passphrase heartbeat_key jobboard_backend_password jobboard_redis_sentinel_password persistence_connection server_certs_key_passphrase '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, even from a Secret, because it is a credential. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, even from a Secret, because it is a credential. Use its spec field if one exists'"
                           - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri auth_endpoint barbican_endpoint vault_url verify_ssl ovn_nb_connection ovn_sb_connection '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls where the service sends passwords, tokens or files. Reference dependencies in the spec instead'"
                           - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required allow_invisible_resource_usage auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls authentication or authorization. Use policyOverrides or assign roles in Keystone instead'"
                           - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user api_class audit_map_file barbican_auth cert_generator cert_manager compute_driver network_driver octavia_plugins statistics_drivers '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(key_manager/backend)$'))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls which code runs or with which privileges. Build the change into the image instead'"
                           - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because a custom log format can prevent the operator from redacting passwords'"
                           - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username default_provider_driver enabled_provider_agents enabled_provider_drivers get_socket_path healthcheck_enabled stats_socket_path status_socket_path '.contains(' ' + self.key + ' '))"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because the operator manages it. Use its spec field if one exists'"
                           - rule: "!self.key.matches('[A-Z]')"
-                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                            messageExpression: "'[' + self.section + '] ' + self.key + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
                         properties:
                           file:
                             type: string
                             enum:
                               - octavia.conf
-                            description: Name of the configuration file in which to set the option.
+                            description: Name of the configuration file.
                           section:
                             type: string
                             maxLength: 64
@@ -6162,7 +6135,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
-                            description: Section of the configuration file, without brackets, such as DEFAULT.
+                            description: Section without brackets, such as DEFAULT.
                           key:
                             type: string
                             maxLength: 64
@@ -6170,7 +6143,7 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
-                            description: Name of the configuration option, such as debug.
+                            description: Name of the option, such as debug.
                           value:
                             description: Value of the option, on a single line. Set exactly one of value, values and secretName.
                             type: string
@@ -6180,18 +6153,15 @@ spec:
                               - rule: "!self.matches('[\\r\\n\\x00]')"
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of an option that can be repeated. The file gets one line for each value.
+                            description: Values of an option that can be repeated, each on a single line.
                             maxItems: 16
                             type: array
                             items:
                               type: string
                               maxLength: 1024
                               pattern: ^[^\r\n\x00]*$
-                              x-kubernetes-validations:
-                                - rule: "!self.matches('[\\r\\n\\x00]')"
-                                  message: each value must be a single line without NUL characters
                           secretName:
-                            description: Name of a Secret that contains the value, in a key with the name of the option.
+                            description: Name of a Secret that has the value under the name of the option.
                             type: string
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -6261,12 +6231,12 @@ spec:
                 horizon:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
-                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                      message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
                   description: Settings for the Horizon custom resource that the control plane creates. Horizon deploys the OpenStack Dashboard, the web interface for the users of a cloud.
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods. Defaults to 2 if spec.availability is HA. Otherwise defaults to 1, and kubectl scale on the component can change it.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -6276,7 +6246,7 @@ spec:
                       minimum: 1
                       maximum: 64
                     image:
-                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      description: Container image under the operator's --image-prefix or --allowed-images. Defaults to the Kolla image of the release.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -6284,7 +6254,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.
+                      description: OpenStack release of the container images. Defaults to spec.release.
                       type: string
                       enum:
                         - "2025.1"
@@ -6294,8 +6264,8 @@ spec:
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
-                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
-                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                          message: each entry of requests must not exceed the same entry of limits
+                      description: Requests and limits of each container. Defaults to requests and no limits.
                       type: object
                       properties:
                         requests:
@@ -6306,8 +6276,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Reserved amounts of cpu, memory and ephemeral-storage.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -6320,8 +6290,8 @@ spec:
                             - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
                               message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
                             - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
-                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
-                          description: Maximum amounts of the same resources that each container can use.
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi
+                          description: Maximum amounts of the same resources.
                           type: object
                           additionalProperties:
                             maxLength: 32
@@ -6331,7 +6301,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      description: Labels that a node must have to run the Pods. Does not apply to node agents, such as nova-compute.
                       type: object
                       additionalProperties:
                         type: string
@@ -6368,7 +6338,7 @@ spec:
                       maxLength: 32
                       x-kubernetes-int-or-string: true
                     deletionPolicy:
-                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
+                      description: Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). By default, removing this section keeps them, and deleting the control plane follows spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -7769,6 +7739,9 @@ spec:
               fieldPath: .spec.glance
             - rule: "!has(self.spec.glance) || !has(oldSelf.spec.glance) || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'glance.storage.storageClassName' in oldSelf.status.correctableFields) || (has(self.spec.glance.storage.storageClassName) == has(oldSelf.spec.glance.storage.storageClassName) && (!has(self.spec.glance.storage.storageClassName) || self.spec.glance.storage.storageClassName == oldSelf.spec.glance.storage.storageClassName))"
               message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
+              fieldPath: .spec.glance
+            - rule: "!has(self.spec.glance) || !has(oldSelf.spec.glance) || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'glance.storage.accessMode' in oldSelf.status.correctableFields) || ((has(self.spec.glance.storage.accessMode) && self.spec.glance.storage.accessMode == 'ReadWriteMany') == (has(oldSelf.spec.glance.storage.accessMode) && oldSelf.spec.glance.storage.accessMode == 'ReadWriteMany'))"
+              message: storage.accessMode must not be changed. To use a different access mode, create a new resource and migrate the data
               fieldPath: .spec.glance
             - rule: "!has(self.spec.nova) || !has(oldSelf.spec.nova) || (has(oldSelf.status) && has(oldSelf.status.correctableFields) && 'nova.cellName' in oldSelf.status.correctableFields) || (has(self.spec.nova.cellName) == has(oldSelf.spec.nova.cellName) && (!has(self.spec.nova.cellName) || self.spec.nova.cellName == oldSelf.spec.nova.cellName))"
               message: cellName must not be changed, because the cell is registered under this name in the Nova database. Restore the previous value

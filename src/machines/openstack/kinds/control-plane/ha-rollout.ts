@@ -64,13 +64,13 @@ const clusterStep = (flag: string): HaRolloutStep => ({
 });
 
 /**
- * Defines how an API service switches to high availability. If the API mounts a PVC, `replicas` is left unset, so that
- * the control plane does not revert manual scaling.
+ * Defines how an API service switches to high availability. If the API is limited to one Pod, `replicas` is left unset,
+ * so that the control plane does not revert manual scaling.
  */
 const apiStep = (kind: OpenStackServiceKind): HaRolloutStep => ({
   haOverrides: (configured) => ({
     availability: 'HA',
-    ...(!kind.service.usesApiVolume(configured) && { replicas: configured.replicas ?? haReplicasOf(kind) }),
+    ...(!kind.service.usesExclusiveVolume(configured) && { replicas: configured.replicas ?? haReplicasOf(kind) }),
   }),
   pendingOverrides: () => ({ availability: 'Single' }),
   isApplied: ({ availability: mode }, isDatabaseClustered) =>

@@ -181,7 +181,7 @@ function withoutDefault(field: z.ZodType, description: string | undefined): z.Zo
 }
 
 const optionalServiceDeletionPolicy =
-  'Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.';
+  'Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). By default, removing this section keeps them, and deleting the control plane follows spec.deletionPolicy.';
 
 const describeOvnReplicas = (database: string): string =>
   `Number of Pods that run the OVN ${database} database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.`;
@@ -192,9 +192,8 @@ const describeOvnReplicas = (database: string): string =>
  */
 const describeFieldsWithoutDefault = (kind: KindDefinition) => ({
   deletionPolicy:
-    'Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.',
-  release:
-    'OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep the release with which they first started until you set this field.',
+    'Whether deletion keeps the data, passwords and keys (Retain) or removes them permanently (Delete). Defaults to spec.deletionPolicy.',
+  release: `OpenStack release of the container images. Defaults to ${isOpenStackService(kind) ? 'spec.release' : 'the release with which the component first started'}.`,
   replicas: describeReplicasField(kind),
   northboundDBReplicas: describeOvnReplicas('northbound'),
   southboundDBReplicas: describeOvnReplicas('southbound'),
@@ -207,8 +206,8 @@ function describeReplicasField(kind: KindDefinition): string {
   const serverReplicas = Object.values(clusterEnabledFields).some((field) => field in shape) ? 3 : 2;
   const haDefault = isOpenStackService(kind) ? haReplicasOf(kind) : serverReplicas;
   const exception =
-    'storage' in shape && isOpenStackService(kind) ? ', unless the API stores data on a PersistentVolumeClaim' : '';
-  return `Number of Pods for this component. If spec.availability is HA, the default is ${haDefault}${exception}. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.`;
+    'storage' in shape && isOpenStackService(kind) ? ', unless the API stores data on a ReadWriteOnce volume' : '';
+  return `Number of Pods. Defaults to ${haDefault} if spec.availability is HA${exception}. Otherwise defaults to 1, and kubectl scale on the component can change it.`;
 }
 
 function kindsWithField(services: readonly OpenStackServiceKind[], field: string): string[] {
@@ -223,7 +222,7 @@ function describeHaReplicas(services: readonly OpenStackServiceKind[]): string {
     ...kindsWithHaReplicas(services, 3),
   ]);
   const twoPodComponents = joinWithAnd(['Memcached', ...kindsWithHaReplicas(services, 2)]);
-  return `If spec.availability is HA, ${threePodComponents} run 3 replicas each. ${twoPodComponents} run 2 replicas each. An API that stores data on a PersistentVolumeClaim keeps 1 replica.`;
+  return `If spec.availability is HA, ${threePodComponents} run 3 replicas each. ${twoPodComponents} run 2 replicas each. An API that stores data on a ReadWriteOnce volume keeps 1 replica.`;
 }
 
 function kindsWithHaReplicas(services: readonly OpenStackServiceKind[], replicas: number): string[] {

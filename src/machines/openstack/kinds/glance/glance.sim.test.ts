@@ -11,6 +11,7 @@ import {
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { Annotation } from '../../operator.ts';
+import { glance as glanceKind } from './index.ts';
 import { failWith } from '../../../../tools/sandbox/nodes/behavior.ts';
 
 const s3 = { endpoint: 'https://s3.example.org', bucket: 'images', secretName: 's3' };
@@ -51,6 +52,30 @@ async function startFixture() {
       }),
   };
 }
+
+describe('Glance on a volume', () => {
+  const shared = { accessMode: 'ReadWriteMany' };
+
+  it.each([
+    { storage: {}, replicas: 1, accessMode: 'ReadWriteOnce', strategy: 'Recreate' },
+    { storage: shared, replicas: 2, accessMode: 'ReadWriteMany', strategy: 'RollingUpdate' },
+  ])('runs $replicas replicas on $accessMode', async ({ storage, replicas, accessMode, strategy }) => {
+    const { cluster, deploy, api } = await startFixture();
+    await deploy({ storage, replicas });
+    expect(cluster.get(Builtin.PersistentVolumeClaim, 'glance-images')?.spec?.accessModes).toEqual([accessMode]);
+    expect(api()).toMatchObject({ spec: { strategy: { type: strategy } }, status: { availableReplicas: replicas } });
+  });
+
+  it('starts no replicas on a retained volume that cannot be shared', async () => {
+    const { cluster, deploy, apply, api, waitFor, waitForReason } = await startFixture();
+    await deploy({});
+    await cluster.admin.delete(glanceKind.type, { namespace, name: 'glance' });
+    await waitFor(() => cluster.cr('Glance', 'glance') === undefined && api() === undefined);
+    await apply({ storage: shared, replicas: 2 });
+    await waitForReason('VolumeNotShared');
+    expect(api()).toBeUndefined();
+  });
+});
 
 describe('Glance on S3', () => {
   it('runs several replicas without a volume, and keeps the key out of its workloads', async () => {

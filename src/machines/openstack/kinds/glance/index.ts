@@ -22,7 +22,7 @@ import { glanceEgressPolicy } from './egress.ts';
 import { cacheConfigSection } from '../../clients/cache.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
 import { patches } from './patches.ts';
-import { protectStorage } from '../../config/spec-fields.ts';
+import { protectShareableStorage } from '../../config/spec-fields.ts';
 
 const port = 9292;
 
@@ -59,7 +59,7 @@ export const glance = defineOpenStackService({
   catalog: { type: 'image' },
   fields: glanceFields,
   crd: { rules: glanceRules },
-  dataGuards: [{ writers: ['api'], fields: protectStorage('storage') }],
+  dataGuards: [{ writers: ['api'], fields: protectShareableStorage('storage') }],
   storage: [glanceCeph, glanceS3],
   audit: glanceAudit,
   files: (scope) => ({ ...glanceCeph.files(scope), ...s3Files(scope), ...s3Policy.files(scope.cr.spec) }),

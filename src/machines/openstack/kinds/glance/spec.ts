@@ -4,7 +4,7 @@ import * as z from 'zod';
 import type { CelValidationRule } from '../../../engine/kind.ts';
 import { s3Field } from '../../backup/spec.ts';
 import { cephClusterField, cephPoolField, cephUserFields, cephWithRbdRule } from '../../ceph/spec.ts';
-import { storageField } from '../../config/spec-fields.ts';
+import { shareableStorageField } from '../../../resources/data/volume.ts';
 import type { ServiceSpec } from '../../service/service-spec.ts';
 import { dnsNameField } from '../../../resources/field-validation.ts';
 
@@ -15,12 +15,12 @@ const keepFileStoreField = (target: string) =>
     .boolean()
     .default(false)
     .describe(
-      `Whether Glance also serves the images on its persistent volume, so that you can copy them to ${target}. Glance is then limited to one replica. Defaults to false.`,
+      `Whether Glance also serves the images on its persistent volume, so that you can copy them to ${target}. A ReadWriteOnce volume limits Glance to one replica. Defaults to false.`,
     );
 
 export const glanceFields = {
-  storage: storageField.describe(
-    'Size and StorageClass of the persistent volume that stores the images. If rbd or s3 is set, the volume is used only with keepFileStore.',
+  storage: shareableStorageField.describe(
+    'Persistent volume that stores the images. With accessMode ReadWriteMany, Glance can run several replicas. If rbd or s3 is set, the volume is used only with keepFileStore.',
   ),
   ceph: cephClusterField.optional(),
   rbd: z
@@ -82,9 +82,9 @@ export const glanceRules: readonly CelValidationRule[] = [
     message: 'extraConfig must not set show_image_direct_url if s3 is set, because an S3 location can contain the key',
   },
   {
-    rule: '!has(self.replicas) || self.replicas <= 1 || (has(self.rbd) && !self.rbd.keepFileStore) || (has(self.s3) && !self.s3.keepFileStore)',
+    rule: "!has(self.replicas) || self.replicas <= 1 || (has(self.rbd) && !self.rbd.keepFileStore) || (has(self.s3) && !self.s3.keepFileStore) || (has(self.storage.accessMode) && self.storage.accessMode == 'ReadWriteMany')",
     message:
-      'replicas must be 0 or 1, because only one Glance Pod can write to the image volume. To run more replicas, set rbd or s3 without keepFileStore',
+      'replicas must be 0 or 1, because only one Glance Pod can mount a ReadWriteOnce volume. To run more replicas, use storage.accessMode ReadWriteMany, or set rbd or s3 without keepFileStore',
   },
 ];
 

@@ -55,7 +55,7 @@ const service: ServiceDescriptor = {
   uid: 42420,
   wsgiModule,
   usesMessaging: false,
-  usesApiVolume: () => false,
+  usesExclusiveVolume: () => false,
   hasAudit: () => false,
   rollback: 'supported',
   checks: {

@@ -10,9 +10,9 @@ import {
   releaseField,
   releaseMatchesImageRules,
   spreadField,
-  storageField,
   protectStorage,
 } from '../../config/spec-fields.ts';
+import { storageField } from '../../../resources/data/volume.ts';
 import { networkPolicyField } from '../../../resources/network/network-policy.ts';
 import { imageTagRequiredRules } from '../../pods/images.ts';
 import { ovnNodeGroupsField, requiredMtuField } from './node-network.ts';

@@ -74,7 +74,7 @@ export async function checkStorage(
       );
     return failed(
       `StorageClass/${name} has no provisioner, and no available PersistentVolume for ${formatNames(unmatched)}.`,
-      'Create ReadWriteOnce PersistentVolumes of these sizes, or use another class.',
+      'Create PersistentVolumes of these sizes and access modes, or use another class.',
     );
   };
   const groups = Map.groupBy(unbound, ({ spec }) =>
@@ -83,27 +83,28 @@ export async function checkStorage(
   return Promise.all([...groups].map(([name, claims]) => checkClass(name, claims)));
 }
 
-/** Assigns the smallest sufficient volume to each claim, as Kubernetes does. Describes the claims that get none. */
+/**
+ * Assigns each claim the smallest sufficient volume among those with the fewest access modes, as Kubernetes does.
+ * Describes the claims that get none.
+ */
 async function listClaimsWithoutVolume(
   client: KubeClient,
   className: string,
   claims: readonly PersistentVolumeClaim[],
 ): Promise<string[]> {
-  const sizes = (await client.list(PersistentVolume)).items
+  const volumes = (await client.list(PersistentVolume)).items
     .filter(
       ({ spec, status }) =>
-        spec?.storageClassName === className &&
-        spec.accessModes?.includes('ReadWriteOnce') &&
-        spec.volumeMode !== 'Block' &&
-        status?.phase === 'Available',
+        spec?.storageClassName === className && spec.volumeMode !== 'Block' && status?.phase === 'Available',
     )
-    .map(({ spec }) => parseQuantity(spec?.capacity?.['storage']) ?? 0)
-    .toSorted((a, b) => a - b);
+    .map(({ spec }) => ({ size: parseQuantity(spec?.capacity?.['storage']) ?? 0, modes: spec?.accessModes ?? [] }))
+    .toSorted((a, b) => a.modes.length - b.modes.length || a.size - b.size);
   const unmatched: string[] = [];
   for (const claim of claims) {
-    const index = sizes.findIndex((size) => size >= sizeOf(claim));
-    if (index < 0) unmatched.push(`${claim.metadata.name} (${formatBytes(sizeOf(claim))})`);
-    else sizes.splice(index, 1);
+    const [mode = 'ReadWriteOnce'] = claim.spec?.accessModes ?? [];
+    const index = volumes.findIndex(({ size, modes }) => size >= sizeOf(claim) && modes.includes(mode));
+    if (index < 0) unmatched.push(`${claim.metadata.name} (${formatBytes(sizeOf(claim))}, ${mode})`);
+    else volumes.splice(index, 1);
   }
   return unmatched;
 }
