@@ -115,7 +115,7 @@ function handleRequest(method: string, { pathname, searchParams }: URL, body: ob
 }
 
 beforeEach(async () => {
-  [services, instances, migrations, actions] = [[service('node1')], [], [], []];
+  [services, instances, migrations, actions] = [[service('node1'), service('node2')], [], [], []];
   nova = createServer((request, response) => {
     void text(request).then((body) => {
       const url = new URL(request.url ?? '', 'http://nova');
@@ -181,6 +181,16 @@ describe('the node maintenance Job', () => {
     expect(actions).toEqual(['os-migrateLive', 'os-migrateLive', 'migrate', 'confirmResize']);
     expect(instances.map(({ host }) => host)).toEqual(['node2', 'node10', 'node2', 'node2']);
   });
+
+  it.each([{ others: [] }, { others: [service('node2', 'bad disk'), service('node3', null, 'down')] }])(
+    'requests no migration if no other service is enabled and up: %#',
+    async ({ others }) => {
+      services = [service('node1'), ...others];
+      instances = [instance(1), instance(2, { status: 'SHUTOFF' })];
+      expect(await runJob('node1', 'node1')).toBe(`node1=2/2:${uuid(1)}=no_target:${uuid(2)}=no_target`);
+      expect(actions).toEqual([]);
+    },
+  );
 
   it('reports only ten of many hosts, and the empty ones first', async () => {
     const hosts = ['node1', ...Array.from({ length: 11 }, (_, index) => `node${index + 20}`)];

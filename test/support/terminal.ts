@@ -47,9 +47,11 @@ export async function runCliCommand(...args: string[]): Promise<number> {
 }
 
 /** Starts an operator that holds the leader Lease. Returns a function that stops it. */
-export async function startLeadingOperator(): Promise<() => Promise<void>> {
+export async function startLeadingOperator(
+  options?: Parameters<TestCluster['start']>[0],
+): Promise<() => Promise<void>> {
   const { clock, random } = cliTestCluster;
-  const operator = await cliTestCluster.start();
+  const operator = await cliTestCluster.start(options);
   const campaign = new AbortController();
   const ignore = (): void => {};
   const elector = new LeaderElector({

@@ -80,6 +80,13 @@ export async function diagnoseOperatorDeployment(
         commands: [`kubectl -n ${namespace} scale deployment/${operator.name} --replicas=2`],
       };
     if ((status?.readyReplicas ?? 0) > 0) return undefined;
+    const { items: nodes = [] } = (await ignoreApiError(client.list(Builtin.Node), 'Forbidden')) ?? {};
+    if (nodes.length > 0 && nodes.every((node) => node.spec?.unschedulable === true))
+      return {
+        description:
+          'No operator Pod is ready, and every node is cordoned. A drain cannot finish, because no other node can run the evicted Pods. Uncordon a node.',
+        commands: [`kubectl uncordon ${nodes[0]?.metadata.name}`],
+      };
     return {
       description: `No operator Pod is ready. Check the status and Events of the Pods in namespace ${namespace}.`,
       commands: [`kubectl -n ${namespace} get deployment,pods`, `kubectl -n ${namespace} describe pods`],

@@ -237,7 +237,11 @@ function listSpecWarnings({ kinds, world }: Simulation): Set<string> {
 }
 
 /** The condition reasons of warnings that follow from the spec alone, so that a plan can predict them. */
-const specWarningReasons: ReadonlySet<string> = new Set(['InsecureOptions', 'SnapshotsSuspendInstances']);
+const specWarningReasons: ReadonlySet<string> = new Set([
+  'InfrastructureOutdated',
+  'InsecureOptions',
+  'SnapshotsSuspendInstances',
+]);
 
 function hasUnavailableApi({ kinds, world }: Simulation): boolean {
   const services = kinds.flatMap(({ type, plan }) => (plan.api ? world.api.store.list(type) : []));

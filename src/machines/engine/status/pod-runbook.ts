@@ -91,7 +91,7 @@ export const podRunbook: Readonly<Record<string, RunbookEntry>> = {
   },
   Unschedulable: {
     description:
-      'The Pod cannot be scheduled, because no node has enough free resources or matches its scheduling constraints. Add a node, lower the resource requests, or relax the constraints.',
+      'The Pod cannot be scheduled, because each node is cordoned, lacks free resources or does not match its scheduling constraints. Uncordon or add a node, lower the resource requests, or relax the constraints.',
     commands: [describeObjectCommand, 'kubectl describe nodes'],
   },
   PodStuckTerminating: {

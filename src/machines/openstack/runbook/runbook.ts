@@ -157,7 +157,7 @@ export const runbook: Runbook = {
   DrainBlocked: {
     requiresUserAction: true,
     description:
-      'The drain of a compute node is waiting for an instance that cannot be migrated. The condition message names the instance and the cause. Free capacity on another node, or stop the instance so that the operator cold-migrates it. To cancel the drain, uncordon the node.',
+      'The drain of a compute node is waiting for an instance that cannot be migrated. The condition message names the instance and the cause. Free capacity on another node, or stop the instance so that the operator cold-migrates it. To cancel the drain, uncordon the node. Reboot the only compute node without a drain.',
     commands: ['openstack server event list INSTANCE', 'kubectl uncordon NODE'],
     docsPage: 'operate/node-maintenance.md',
   },

@@ -12,7 +12,7 @@ const HostDrainReport = z.object({
   remaining: z.number(),
   /** The highest number of instances on the host since the drain started. */
   total: z.number(),
-  /** Some of the instances that cannot move. `cause` is `failed`, `rejected`, `unconfirmed`, `down` or a Nova status in lowercase. */
+  /** Some of the instances that cannot move. `cause` is a key of `explanations`, or a Nova status in lowercase. */
   blocked: z.array(z.object({ instance: z.guid(), cause: z.string().regex(/^[a-z_]{1,20}$/) })),
 });
 export type HostDrainReport = z.output<typeof HostDrainReport>;
@@ -27,6 +27,7 @@ export const drainResult = defineResult({ hosts: z.array(HostDrainReport) });
 
 const explanations: Readonly<Record<string, string>> = {
   failed: 'its last migration failed, for example because no other compute node has capacity',
+  no_target: 'no other compute service is enabled and up',
   rejected: 'Nova rejected the request to migrate it',
   unconfirmed: 'its node has not confirmed it since a restore. Run kubectl openstack audit',
   down: 'the compute service of the node is down',

@@ -99,21 +99,25 @@ function hasUnrecordedGuests(scope: Scope): boolean {
 function listDrainObstacles(scope: Scope): string[] {
   const unrecorded =
     'The audit has found instances on nodes for which Nova does not list them. Run kubectl openstack audit, and repair them';
-  const { reports } = readMaintenance(scope);
-  const missingTarget = reports.some(({ remaining }) => remaining > 0) ? describeMissingTarget(scope) : undefined;
+  const missingTarget = describeMissingTarget(scope);
   return [
-    ...(missingTarget === undefined ? describeBlockedInstances(reports) : [missingTarget]),
+    ...(missingTarget === undefined ? describeBlockedInstances(readMaintenance(scope).reports) : [missingTarget]),
     ...(hasUnrecordedGuests(scope) ? [unrecorded] : []),
   ];
 }
 
-/** Returns a sentence if no compute node is left to which a drain could migrate instances. */
+/**
+ * Explains a drain for which no compute node is left. If no other node can run the Nova API either, the drain evicts
+ * it, so the Job cannot even count the instances.
+ */
 function describeMissingTarget(scope: Scope): string | undefined {
-  const { cordoned, draining } = readMaintenance(scope);
+  const { cordoned, draining, drained, reports } = readMaintenance(scope);
   const hosts = listComputeHosts(scope);
-  if (cordoned.length < hosts.length) return undefined;
+  const waiting = draining.filter((host) => !drained.includes(host));
+  if (waiting.length === 0 || cordoned.length < hosts.length) return undefined;
+  if (!reports.some(({ remaining }) => remaining > 0) && !areAllNodesCordoned(scope, scope.cr.spec)) return undefined;
   const cause = hosts.length === 1 ? 'no other compute node exists' : 'all compute nodes are cordoned';
-  return `No instance can leave ${formatNodeList(draining)}, because ${cause}`;
+  return `The drain of ${formatNodeList(waiting)} cannot finish, because ${cause}. Cancel it with kubectl uncordon. A reboot needs no drain: the instances shut down with the node, and start again afterward`;
 }
 
 /** Names the Pod of the maintenance Job if it cannot run, for example because it cannot be scheduled. */
@@ -158,7 +162,10 @@ export const nodeMaintenance = defineWorkflow({
     Disabling: {
       description: 'A Job disables the compute services of the cordoned nodes.',
       runs: [jobId],
-      progress: describeJobPod,
+      progress: (scope: Scope) => {
+        const message = describeMissingTarget(scope);
+        return message === undefined ? describeJobPod(scope) : { message };
+      },
       transitions: [{ guard: 'compute services disabled', target: 'Cordoned' }],
     },
     Cordoned: {
@@ -191,10 +198,7 @@ function drainProgress(scope: Scope): WorkflowProgress {
   const nodes = formatNodeList(draining.filter((host) => !drained.includes(host)));
   const total = reports.reduce((sum, report) => sum + report.total, 0);
   const moved = reports.reduce((sum, report) => sum + report.total - report.remaining, 0);
-  if (total === 0) {
-    const message = describeMissingTarget(scope) ?? `Draining ${nodes}: listing the instances`;
-    return { step: 1, total: 1, message };
-  }
+  if (total === 0) return { step: 1, total: 1, message: `Draining ${nodes}: listing the instances` };
   const message = `Draining ${nodes}: ${moved} of ${total} instances migrated`;
   return { step: Math.min(moved + 1, total), total, message };
 }
@@ -304,9 +308,12 @@ function reportProgress(scope: Scope, observation: ResourceObservation): Report 
   );
   const merged = [...latest, ...kept].slice(0, maxReportedHosts).toSorted((a, b) => (a.host < b.host ? -1 : 1));
   const isBlocked = scope.workflowState(nodeMaintenance) === 'Blocked';
+  const blocked = { reason: 'DrainBlocked', message: describeBlockedDrain(scope) };
+  // Without a target, a repair of the Job would not let the drain finish.
   const problem =
-    describeJobFailure(observation) ??
-    (isBlocked ? { reason: 'DrainBlocked', message: describeBlockedDrain(scope) } : undefined);
+    describeMissingTarget(scope) === undefined
+      ? (describeJobFailure(observation) ?? (isBlocked ? blocked : undefined))
+      : blocked;
   return {
     checkpointPatch: {
       jobOutputs: { [jobId]: undefined },

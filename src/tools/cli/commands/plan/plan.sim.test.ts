@@ -169,7 +169,9 @@ describe('kubectl openstack plan', () => {
     const [summary] = /(?<=^Plan for the namespace openstack)[^…]+/m.exec(readFileSync('README.md', 'utf8')) ?? [];
     const upgrade = `${readFileSync('samples/controlplane-minimal.yaml', 'utf8')}  release: "2026.2"\n`;
     expect(summary).toContain('Workloads:');
-    expect((await run(await createReadyCluster([minimalControlPlane]), [upgrade])).output).toContain(summary);
+    const { output } = await run(await createReadyCluster([minimalControlPlane]), [upgrade]);
+    expect(output).toContain(summary);
+    expect(output).toMatch(/older images of .*RabbitMQ.*spec\.rabbitmq\.release/s);
   });
 
   it.each([

@@ -61,9 +61,11 @@ def update_services(cordoned: list[str]) -> dict[str, Any]:
         # nova-compute disables itself while libvirt is unreachable, and would later enable itself again.
         if host in cordoned and (service["status"] == "enabled" or reason.startswith("AUTO: ")):
             call_api("PUT", f"/os-services/{service['id']}", {"status": "disabled", "disabled_reason": DISABLED_REASON})
+            service["status"] = "disabled"
             print("Disabled the compute service of host", host)
         elif host not in cordoned and reason == DISABLED_REASON:
             call_api("PUT", f"/os-services/{service['id']}", {"status": "enabled"})
+            service["status"] = "enabled"
             print("Enabled the compute service of host", host)
     return services
 
@@ -121,7 +123,7 @@ def confirm_cold_migrations() -> tuple[bool, set[str]]:
     return is_running, rejected
 
 
-def drain(host: str, service: Any, rejected: set[str]) -> tuple[int, dict[str, str]]:
+def drain(host: str, services: dict[str, Any], rejected: set[str]) -> tuple[int, dict[str, str]]:
     """Starts the next migrations. Returns the number of remaining instances, and the causes of those that cannot move."""
     # Read the instances before the migrations, so that an instance that leaves the host is in at least one list.
     servers = list_in_nova("/servers/detail", "servers", all_tenants="1", host=host)
@@ -147,12 +149,16 @@ def drain(host: str, service: Any, rejected: set[str]) -> tuple[int, dict[str, s
             if migration["status"] == "finished":
                 obstacles[migration["instance_uuid"]] = "verify_resize"
 
+    service = services[host]
+    has_target = any(each["status"] == "enabled" and each["state"] == "up" for each in services.values())
     capacity = MAX_CONCURRENT_MIGRATIONS - sum(each["status"] in ("MIGRATING", "RESIZE") for each in servers)
     for server in servers:
         if server["OS-EXT-STS:task_state"] is not None and service["state"] == "up":
             continue
         if obstacle := find_obstacle(server, service, migrations):
             obstacles[server["id"]] = obstacle
+        elif not has_target:
+            obstacles[server["id"]] = "no_target"
         elif capacity > 0:
             live = {"os-migrateLive": {"host": None, "block_migration": "auto"}}
             if request_action(server["id"], {"migrate": None} if server["status"] == "SHUTOFF" else live):
@@ -206,9 +212,9 @@ def main() -> None:
     while True:
         services = update_services(cordoned)
         is_migrating, rejected = confirm_cold_migrations()
-        draining += [host for host in recount if host in services and drain(host, services[host], rejected)[0]]
+        draining += [host for host in recount if host in services and drain(host, services, rejected)[0]]
         recount = []
-        results = {host: drain(host, services[host], rejected) if host in services else (0, {}) for host in draining}
+        results = {host: drain(host, services, rejected) if host in services else (0, {}) for host in draining}
         report = build_report(results, last_report or previous)
         # Report a result only after seeing it twice. An instance that was scheduled just before the service was
         # disabled can still arrive, and a migration that was just requested can fail at once.
