@@ -114,6 +114,7 @@ class Cloud:
     network_extensions: list[str]
     # The names of the running Cinder services, such as cinder-backup. Empty if the cloud has no Cinder.
     volume_services: set[str]
+    volume_protocol: str
     can_import_images: bool
 
 
@@ -125,12 +126,14 @@ def discover_cloud() -> Cloud:
     if not hypervisors:
         sys.exit("error: the cloud has no running compute node. Add one, or set spec.nova.virtType to fake.")
     volume_services = connection.block_storage.services() if connection.has_service("block-storage") else []
+    pools = connection.block_storage.backend_pools() if connection.has_service("block-storage") else []
     return Cloud(
         connection=connection,
         compute_nodes=len(hypervisors),
         uses_fake_driver=any(each.hypervisor_type == "fake" for each in hypervisors),
         network_extensions=sorted(each.alias for each in connection.network.extensions()),
         volume_services={each.binary for each in volume_services if each.state == "up"},
+        volume_protocol=next((each.capabilities["storage_protocol"] for each in pools), "ceph"),
         can_import_images=bool(connection.image.get_import_info().import_methods["value"]),
     )
 
@@ -249,7 +252,7 @@ def build_config(cloud: Cloud, fixtures: Fixtures, args: argparse.Namespace) -> 
             **endpoint,
             "catalog_type": "block-storage",
             **({"max_microversion": max_microversion(connection.block_storage)} if cloud.volume_services else {}),
-            "storage_protocol": "ceph",
+            "storage_protocol": cloud.volume_protocol,
             "vendor_name": "Open Source",
         },
         "volume-feature-enabled": {"backup": "cinder-backup" in cloud.volume_services},

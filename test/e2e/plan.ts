@@ -53,6 +53,7 @@ export const parts = {
     ['guest/network', 'guest/migration'],
     ['guest/uplinks'],
     ['storage/guest', 'storage/restore'],
+    ['storage/claims'],
     ['install/running-instance'],
     ['operations/operations'],
     ['day2/tls'],

@@ -23,7 +23,12 @@ import { validateParams } from '../support/results.ts';
 import { auditResult } from '../../src/machines/openstack/service/audit.ts';
 
 const importScript = asset(import.meta.url, '../../src/machines/openstack/backup/scripts/import.sh');
-const auditSettings = { config: '/etc/cinder/cinder.conf', user: 'cinder', pools: { 'rbd-ceph': 'volumes' } };
+const auditSettings = {
+  config: '/etc/cinder/cinder.conf',
+  user: 'cinder',
+  pools: { 'rbd-ceph': 'volumes' },
+  claims: {},
+};
 const releases = Object.keys(supportedReleases);
 
 describe.each(byTier({ gate: releases.slice(-1), nightly: releases }))('Cinder %s after a restore', (release) => {

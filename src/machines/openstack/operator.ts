@@ -30,6 +30,11 @@ const annotations = {
    */
   acceptStorageChange: `${API_GROUP}/accept-storage-change`,
   /**
+   * On a Cinder: confirms that the files on a PersistentVolumeClaim are lost. The value lists the ID of the newest volume
+   * or backup of each such claim.
+   */
+  acceptEmptyStorage: `${API_GROUP}/accept-empty-storage`,
+  /**
    * On a MariaDB: the UUID of a Galera cluster whose data may be discarded. A Pod with that data may then drop it and
    * join the running cluster.
    */
@@ -81,6 +86,11 @@ export const openStackOperator = defineOperator({
       annotations.acceptStorageChange,
       /^[1-9][0-9]*$/,
       `Set ${annotations.acceptStorageChange} to the number in the status condition whose reason is StorageChangeUnconfirmed`,
+    ],
+    [
+      annotations.acceptEmptyStorage,
+      installationIDsPattern,
+      `Set ${annotations.acceptEmptyStorage} to the ID in the status condition whose reason is StorageEmpty`,
     ],
     [
       annotations.discardClusterData,

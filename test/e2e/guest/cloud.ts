@@ -3,6 +3,7 @@
  * network namespace `oso-outside` is the world outside the cloud (see `cluster/physical-network.sh`).
  */
 import { execFile, execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -61,12 +62,15 @@ const spec = {
  * Deploys the cloud with an image, a flavor, and a tenant network behind a router. Reuses everything that exists.
  *
  * @param prepare Runs when the namespace exists, and returns fields that replace those of the default spec.
+ * @param nodes The nodes to start and label.
  */
-export async function ensureCloud(prepare?: () => Promise<object>): Promise<void> {
-  if ((await getObject(namespace, 'node', networkOnlyNode)) === undefined)
-    loadGuestImages(...computeNodes, networkOnlyNode);
-  powerOn(...computeNodes, networkOnlyNode);
-  if ((await getObject(namespace, 'namespace', namespace)) === undefined) await deployControlPlane(prepare);
+export async function ensureCloud(
+  prepare?: () => Promise<object>,
+  nodes: readonly string[] = [...computeNodes, networkOnlyNode],
+): Promise<void> {
+  if ((await getObject(namespace, 'node', nodes.at(-1) ?? '')) === undefined) loadGuestImages(...nodes);
+  powerOn(...nodes);
+  if ((await getObject(namespace, 'namespace', namespace)) === undefined) await deployControlPlane(nodes, prepare);
   await waitForCondition(namespace, controlPlane, 'Ready', 540);
   const { routers } = await api<{ routers: unknown[] }>('network', 'GET', '/routers?name=router');
   if (routers.length === 0) await createSharedResources();
@@ -89,17 +93,16 @@ export function powerOn(...nodes: readonly string[]): void {
   for (const script of ['node-join.sh', 'physical-network.sh']) runClusterScript(script, ...nodes.map(numberOf));
 }
 
-async function deployControlPlane(prepare?: () => Promise<object>): Promise<void> {
+async function deployControlPlane(nodes: readonly string[], prepare?: () => Promise<object>): Promise<void> {
   const labels = { [ENABLED_LABEL]: 'true', 'pod-security.kubernetes.io/enforce': 'privileged' };
   await applyObject({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace, labels } });
-  const nodes = [...computeNodes, networkOnlyNode];
   // Keep the control plane on the host, so that the tests can disconnect the other nodes.
   await kubectl(['taint', 'node', ...nodes, '--overwrite', 'dataplane:PreferNoSchedule']);
   await kubectl(['label', 'node', ...nodes, '--overwrite', `openstack.k8s.io/network=${namespace}.${cloudName}-ovn`]);
   await kubectl([
     'label',
     'node',
-    ...computeNodes,
+    ...computeNodes.filter((node) => nodes.includes(node)),
     '--overwrite',
     `openstack.k8s.io/compute=${namespace}.${cloudName}-nova`,
   ]);
@@ -182,14 +185,14 @@ const endpoints = {
   keyManager: ['barbican-api', '13311/v1'],
 } as const;
 
-const microversions = 'compute 2.96,volume 3.0';
+const microversions = 'compute 2.96,volume 3.42';
 const dispatchers = new Map<string, Agent>();
-let adminToken: Promise<string> | undefined;
+let userToken: Promise<string> | undefined;
 
 /** Discards the cached Service addresses and token. Call it after the cloud has been recreated or restored. */
 export function resetApiClient(): void {
   dispatchers.clear();
-  adminToken = undefined;
+  userToken = undefined;
 }
 
 /** The host can reach the address of a Service, but cannot resolve its name. */
@@ -219,10 +222,25 @@ async function send(service: keyof typeof endpoints, method: string, path: strin
 
 async function issueToken(): Promise<string> {
   const { password } = await readSecretData(namespace, `${cloudName}-keystone-admin-password`);
+  return logIn('admin', password ?? '');
+}
+
+async function logIn(name: string, password: string): Promise<string> {
   const admin = { name: 'admin', domain: { id: 'default' } };
-  const identity = { methods: ['password'], password: { user: { ...admin, password } } };
+  const identity = { methods: ['password'], password: { user: { ...admin, name, password } } };
   const response = await send('identity', 'POST', '/auth/tokens', { auth: { identity, scope: { project: admin } } });
   return response.headers.get('X-Subject-Token') ?? '';
+}
+
+/** Makes `api` use a new user that has only the role `member` in the project of the shared resources. */
+export async function actAsMember(): Promise<void> {
+  const [name, password] = [`member-${randomUUID()}`, `Aa1-${randomUUID()}`];
+  const findId = async (type: string, query: string) =>
+    (await api<Record<string, { id: string }[]>>('identity', 'GET', `/${type}?name=${query}`))[type]?.[0]?.id;
+  const { user } = await api<{ user: { id: string } }>('identity', 'POST', '/users', { user: { name, password } });
+  const [project, role] = [await findId('projects', 'admin'), await findId('roles', 'member')];
+  await api('identity', 'PUT', `/projects/${project}/users/${user.id}/roles/${role}`);
+  userToken = logIn(name, password);
 }
 
 /** Calls an OpenStack API as the admin user, which is much faster than the CLI. Throws on an error status. */
@@ -232,7 +250,7 @@ export async function api<Result = unknown>(
   path: string,
   body?: object,
 ): Promise<Result> {
-  const response = await send(service, method, path, body, await (adminToken ??= issueToken()));
+  const response = await send(service, method, path, body, await (userToken ??= issueToken()));
   const text = await response.text();
   // Heat acknowledges an update with an HTML page.
   const isHtml = response.headers.get('Content-Type')?.startsWith('text/html') === true;
@@ -241,7 +259,7 @@ export async function api<Result = unknown>(
 
 /** Returns the body of a response that is not JSON. */
 export async function apiText(service: keyof typeof endpoints, path: string): Promise<string> {
-  return (await send(service, 'GET', path, undefined, await (adminToken ??= issueToken()))).text();
+  return (await send(service, 'GET', path, undefined, await (userToken ??= issueToken()))).text();
 }
 
 const collectionOf = (type: string): string => `/${type.replaceAll('_', '-')}s`;
@@ -283,7 +301,8 @@ export interface Instance {
 }
 
 interface BootOptions {
-  readonly host: string;
+  /** Only an administrator can select the node. */
+  readonly host?: string | undefined;
   readonly network?: string;
   readonly securityGroup?: string;
   /** The ID of a volume to boot from instead of the image. */

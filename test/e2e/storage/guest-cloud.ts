@@ -55,8 +55,12 @@ export async function liveMigrate(id: string): Promise<void> {
 
 export type Guest = Instance & { readonly run: (command: string) => Promise<string> };
 
-export async function bootGuest(name: string, bootVolume?: string): Promise<Guest> {
-  const instance = await bootInstance(name, { host: computeNodes[0], ...(bootVolume && { bootVolume }) });
+export async function bootGuest(
+  name: string,
+  bootVolume?: string,
+  placement: { host?: string } = { host: computeNodes[0] },
+): Promise<Guest> {
+  const instance = await bootInstance(name, { ...placement, ...(bootVolume && { bootVolume }) });
   const address = await addFloatingIP(instance);
   const attempt = (command: string) => guestExec(address, `${command}; echo`).catch(() => undefined);
   const run = async (command: string) =>
@@ -82,3 +86,31 @@ export async function create(type: CinderType, fields: object): Promise<string> 
   await waitForStatus(type, id);
   return id;
 }
+
+export const readChecksum = 'echo 3 >/proc/sys/vm/drop_caches; head -c 4194304 /dev/vdb | sha256sum';
+
+/** Attaches a volume as `/dev/vdb` while `use` runs. */
+export async function withVolume<T>(guest: Guest, volumeId: string, use: () => Promise<T>): Promise<T> {
+  const path = `/servers/${guest.id}/os-volume_attachments`;
+  await api('compute', 'POST', path, { volumeAttachment: { volumeId } });
+  await waitForStatus('volume', volumeId, 'in-use');
+  await waitFor(
+    'the guest to detect the volume',
+    60,
+    async () => (await guest.run('ls /dev/vdb')) === '/dev/vdb',
+    1000,
+  );
+  const result = await use();
+  await api('compute', 'DELETE', `${path}/${volumeId}`);
+  await waitForStatus('volume', volumeId);
+  return result;
+}
+
+/** Writes random data to the attached volume and returns its checksum. */
+export async function writeVolume(guest: Guest): Promise<string> {
+  const checksum = await guest.run('head -c 4194304 /dev/urandom | tee /dev/vdb | sha256sum; sync');
+  expect(checksum).toMatch(/^[0-9a-f]{64} /);
+  return checksum;
+}
+
+export const readVolume = (guest: Guest, id: string) => withVolume(guest, id, () => guest.run(readChecksum));

@@ -26,11 +26,13 @@ import {
   ensureCephCloud,
   getServer,
   liveMigrate,
+  readChecksum,
+  readVolume,
   waitForStatus,
+  withVolume,
+  writeVolume,
   type Guest,
 } from './guest-cloud.ts';
-
-const readChecksum = 'echo 3 >/proc/sys/vm/drop_caches; head -c 4194304 /dev/vdb | sha256sum';
 
 /** Calls Cinder as a periodic task of nova-compute does. Prints the volume's status and its number of attachments. */
 const backgroundCalls = `import sys
@@ -54,32 +56,6 @@ beforeAll(async () => {
   imageId = (await api<{ images: { id: string }[] }>('image', 'GET', '/images?name=guest')).images[0]?.id ?? '';
 });
 beforeEach(({ onTestFailed }) => onTestFailed(async () => console.log(await dumpClusterState([namespace])), 120_000));
-
-/** Attaches a volume as `/dev/vdb` while `use` runs. */
-async function withVolume<T>(guest: Guest, volumeId: string, use: () => Promise<T>): Promise<T> {
-  const path = `/servers/${guest.id}/os-volume_attachments`;
-  await api('compute', 'POST', path, { volumeAttachment: { volumeId } });
-  await waitForStatus('volume', volumeId, 'in-use');
-  await waitFor(
-    'the guest to detect the volume',
-    60,
-    async () => (await guest.run('ls /dev/vdb')) === '/dev/vdb',
-    1000,
-  );
-  const result = await use();
-  await api('compute', 'DELETE', `${path}/${volumeId}`);
-  await waitForStatus('volume', volumeId);
-  return result;
-}
-
-/** Writes random data to the attached volume and returns its checksum. */
-async function writeVolume(guest: Guest): Promise<string> {
-  const checksum = await guest.run('head -c 4194304 /dev/urandom | tee /dev/vdb | sha256sum; sync');
-  expect(checksum).toMatch(/^[0-9a-f]{64} /);
-  return checksum;
-}
-
-const readVolume = (guest: Guest, id: string) => withVolume(guest, id, () => guest.run(readChecksum));
 
 function parentOf(rbdImage: string): string {
   const { parent } = JSON.parse(ceph.run('rbd', 'info', '--format=json', rbdImage)) as {

@@ -15,12 +15,17 @@ export interface StorageLocations<Spec> {
   readonly list: (spec: Spec) => readonly string[];
   /** The storage location to assume for a deployed service that has none recorded, such as `pvc` for Glance. */
   readonly initial?: string;
+  /** Returns false if a location of the spec cannot hold data yet. */
+  readonly exists?: (scope: RenderContext<Spec>, location: string) => boolean;
 }
 
 const locationsEntry = defineEntry('storage-locations', 'data', z.array(z.string()));
 
 /** Returns the identifier of a Ceph pool. */
 export const rbdLocation = (fsid: string, pool: string): string => `rbd://${fsid}/${pool}`;
+
+export const s3Location = ({ endpoint, bucket }: { endpoint: string; bucket: string }): string =>
+  `s3://${endpoint.replace(/^https?:\/\//, '')}/${bucket}`;
 
 /** Returns the storage locations that the service has used, according to its checkpoint. They can hold data. */
 export function listUsedLocations<Spec>(
@@ -81,7 +86,9 @@ export function recordStorageLocations<Spec>(
 ): CheckpointPatch {
   if (findUnconfirmed(scope, locations).length > 0) return {};
   const recorded = listUsedLocations(scope, locations);
-  const next = locations.list(scope.cr.spec).filter((location) => isUsable || recorded.includes(location));
+  const next = locations
+    .list(scope.cr.spec)
+    .filter((location) => recorded.includes(location) || (isUsable && locations.exists?.(scope, location) !== false));
   const isImplied = locationsEntry.read(scope.checkpoint) === undefined && next.join(' ') === locations.initial;
   return isImplied ? {} : { entries: locationsEntry.write(next) };
 }

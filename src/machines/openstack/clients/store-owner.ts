@@ -50,18 +50,20 @@ export const storeOwnerEnv = cachedPerContext((scope: Scope) => ({
 }));
 
 /** Makes a Job or check that marks a store save the installation ID, and report a store of another installation. */
-export function withStoreOwner<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
+export function withStoreOwner<Spec>(resource: ManagedResource<Spec>, container = resource.id): ManagedResource<Spec> {
   return withReport(resource, (scope, { health }) => {
     const entries = installationEntry.write({ id: getInstallationID(scope), uids: listUIDs(scope) });
-    const conflict = ['failed', 'progressing'].includes(health) ? describeConflict(scope, resource.id) : undefined;
+    const conflict = ['failed', 'progressing'].includes(health)
+      ? describeConflict(scope, resource.id, container)
+      : undefined;
     const inUse = { reason: 'StoreInUse', stalled: true };
     return { checkpointPatch: { entries }, ...(conflict && { ...conflict, ...inUse, ...pollForOverride(scope) }) };
   });
 }
 
-function describeConflict(scope: Scope, id: string): Report | undefined {
+function describeConflict(scope: Scope, id: string, container: string): Report | undefined {
   for (const pod of listComponentPods(scope, id)) {
-    const [result, { metadata }] = [conflictResult.ofContainer(pod, id), pod];
+    const [result, { metadata }] = [conflictResult.ofContainer(pod, container), pod];
     if (result?.code !== 'storeInUse' || result.container.isReady) continue;
     // A marker can have any content, and the operator hides the message of a Pod that started before a Secret changed.
     const isShown = result.params.owner !== undefined && !result.isWithheld;

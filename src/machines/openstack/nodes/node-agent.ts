@@ -34,6 +34,14 @@ export function findLabeledNodes({ lookup, namespace }: RenderContext<unknown>, 
     ?.filter(({ metadata }) => label.every(([key, value]) => metadata.labels?.[key] === value));
 }
 
+/** Returns a node selector for one Node. Its hostname label can differ from its name. */
+export function selectNodeByName({ lookup }: RenderContext<unknown>, name: string): Record<string, string> {
+  const key = 'kubernetes.io/hostname';
+  return {
+    [key]: lookup.query(allNodes)?.find(({ metadata }) => metadata.name === name)?.metadata.labels?.[key] ?? name,
+  };
+}
+
 /** Returns the names of this custom resource's DaemonSets that select a node. */
 export function listAgentsWithNodes({ lookup, cr }: RenderContext<unknown>): string[] {
   return lookup

@@ -78,6 +78,7 @@ export type HostMount =
       /** Enables bidirectional mount propagation. */ readonly shared?: true;
     }
   | { readonly path: string; readonly empty: true }
+  | { readonly path: string; readonly claim: string }
   /** One key of a Secret as a file that every user of the container can read. */
   | { readonly path: string; readonly secret: string; readonly file: string }
   /** A Secret, or only its `keys`, as a directory that only root can read. The files are updated without a restart. */
@@ -300,6 +301,7 @@ function volumeName({ path }: HostMount): string {
 function volumeFor(mount: HostMount): V1Volume {
   const name = volumeName(mount);
   if ('empty' in mount) return { name, emptyDir: {} };
+  if ('claim' in mount) return { name, persistentVolumeClaim: { claimName: mount.claim } };
   if ('file' in mount) return { name, secret: { secretName: mount.secret, defaultMode: 0o444 } };
   if ('secret' in mount)
     return {

@@ -7,8 +7,12 @@ import {
 
 const docsPage = 'configure/ceph.md';
 const s3 = { commands: [previousLogsCommand, editSpecCommand], docsPage: 'configure/s3-images.md' };
+const claim = {
+  commands: ['kubectl logs -n $NS POD -c storage-check --previous'],
+  docsPage: 'configure/cinder.md',
+};
 
-/** Runbook entries for the Ceph and S3 checks and for changes of a storage location, by condition reason. */
+/** Runbook entries for the checks of Ceph, S3 and Cinder's claims, and for changes of a storage location, by condition reason. */
 export const storageRunbook: Readonly<Record<string, RunbookEntry>> = {
   StoreInUse: {
     requiresUserAction: true,
@@ -84,10 +88,54 @@ export const storageRunbook: Readonly<Record<string, RunbookEntry>> = {
     commands: ['ceph health detail', previousLogsCommand],
     docsPage,
   },
+  StorageUnreachable: {
+    ...claim,
+    commands: ['kubectl describe pod -n $NS POD'],
+    description:
+      "The file system of one of Cinder's claims does not respond, or the node cannot mount it. Check the disk, or the NFS server, the network path and the NFS client of the node. With a hard mount, the guests wait and continue when the server returns.",
+  },
+  StorageStale: {
+    ...claim,
+    requiresUserAction: true,
+    description:
+      'The NFS server rejects the file handles of a mounted export, because the export was removed or recreated. Restore the export with its files and its `fsid`. If the problem remains, delete the Pods that mount the claim, and hard-reboot the instances that use its volumes.',
+  },
+  StorageFull: {
+    ...claim,
+    requiresUserAction: true,
+    description:
+      "Other data has used up the reserve on the file system of one of Cinder's claims. Cinder creates no more volumes or backups there, but can still delete them. Free space on the file system, or enlarge it.",
+  },
+  StorageNotWritable: {
+    ...claim,
+    requiresUserAction: true,
+    description:
+      'Cinder cannot write to its claim. Kubernetes does not change the owner of an NFS export or a `hostPath` volume. Make the UID 42407 the owner of its root directory, and export it read-write.',
+  },
+  StorageEmpty: {
+    ...claim,
+    requiresUserAction: true,
+    description:
+      "Cinder's database lists volumes or backups on a claim, but the claim lacks their directory. Usually a disk is not mounted, the export is wrong or the claim was replaced. Cinder does not use the claim until the files return, or until you confirm their loss with the command in the condition message.",
+  },
+  StorageSettingsChanged: {
+    requiresUserAction: true,
+    description:
+      'The spec requests another StorageClass or access mode for an existing claim of Cinder. Revert the spec. To move the volumes, add a second backend. If the claim has no data yet, delete it.',
+    commands: ['kubectl get pvc -n $NS', editSpecCommand],
+    docsPage: claim.docsPage,
+  },
+  SingleNodeStorage: {
+    requiresUserAction: true,
+    description:
+      'A Cinder backend on a ReadWriteOnce claim can serve only one compute node. The operator does not start nova-compute on another node, and does not add such a backend to a cloud with several. Use a ReadWriteMany claim or Ceph, or remove the compute label from the other nodes.',
+    commands: ['kubectl get nodes -l openstack.k8s.io/compute', editSpecCommand],
+    docsPage: claim.docsPage,
+  },
   S3Unreachable: {
     ...s3,
     description:
-      'The Pods cannot connect to the S3 server of Glance, or the server at that address does not implement the S3 API. Check `s3.endpoint`, the server and any firewall. The operator repeats the check every few seconds.',
+      'The Pods cannot connect to the S3 server, or the server at that address does not implement the S3 API. Check `s3.endpoint`, the server and any firewall. The operator repeats the check every few seconds.',
   },
   S3CertificateInvalid: {
     ...s3,
@@ -99,13 +147,12 @@ export const storageRunbook: Readonly<Record<string, RunbookEntry>> = {
     ...s3,
     requiresUserAction: true,
     description:
-      'The S3 server rejects the access key of Glance, or the key contains a character that Glance cannot use. Correct the Secret that the condition message names. The operator verifies the new key before it restarts any Pod.',
+      'The S3 server rejects the access key, or the key contains a character that Glance cannot use. Correct the Secret that the condition message names. The operator verifies the new key before it restarts any Pod.',
   },
   S3BucketNotFound: {
     ...s3,
     requiresUserAction: true,
-    description:
-      'The bucket for images does not exist. The operator does not create buckets. Create it, or correct `s3.bucket`.',
+    description: 'The bucket does not exist. The operator does not create buckets. Create it, or correct `s3.bucket`.',
   },
   S3RegionMismatch: {
     ...s3,

@@ -22,7 +22,7 @@ import { withHttpProxy } from '../clients/http-proxy.ts';
 import { identityCatalogType } from '../clients/identity.ts';
 import { messagingIntegration, notificationsIntegration, notificationExchangeOf } from './service-brokers.ts';
 import { renderConfigFiles, mainConfigPath } from './service-config.ts';
-import type { OpenStackServiceKind, ServiceDescriptor } from './service-descriptor.ts';
+import type { CephUsage, OpenStackServiceKind, ServiceDescriptor } from './service-descriptor.ts';
 import { schemaMigration } from './service-jobs.ts';
 import type { ServiceOptions, ServiceContext, AnyServiceOptions, ServiceScope } from './service-options.ts';
 import { buildServiceSpecSchema } from './service-schema.ts';
@@ -182,7 +182,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
     dashboard: options.dashboard,
     wsgiModule: wsgi.replace(/:.*/, ''),
     usesMessaging: options.messaging !== undefined,
-    cephField: (['rbd', 'cephfs'] as const).find((field) => field in (definition.fields ?? {})),
+    cephUsage: findCephUsage(options, definition.fields),
     notificationExchange: notificationExchangeOf(options),
     usesExclusiveVolume: (section) => usesExclusiveVolume(options.api, section as BaseServiceSpec),
     hasAudit: (own) => options.audit !== undefined && options.audit.isEnabled?.(own as BaseServiceSpec) !== false,
@@ -195,6 +195,12 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
   };
   const untyped: OpenStackServiceKind = { ...serviceKind, service };
   return untyped as TypedService<Fields, Status>;
+}
+
+function findCephUsage({ controlPlane }: AnyServiceOptions, fields: z.ZodRawShape = {}): CephUsage | undefined {
+  const field = (['rbd', 'cephfs'] as const).find((name) => name in fields);
+  const isUsed = (spec: Record<string, unknown>) => field !== undefined && spec[field] !== undefined;
+  return controlPlane?.cephUsage ?? (field && { isUsed, expression: (spec) => `has(${spec}.${field})` });
 }
 
 function listDataGuards({ dataGuards = [] }: AnyServiceOptions) {

@@ -22,8 +22,8 @@ export interface ServiceDescriptor {
   readonly dashboard?: DashboardPlugin | undefined;
   readonly wsgiModule: string;
   readonly usesMessaging: boolean;
-  /** The spec field that makes the service use `spec.ceph`. Undefined if the service cannot use Ceph. */
-  readonly cephField?: 'rbd' | 'cephfs' | undefined;
+  /** Undefined if the service cannot use Ceph. */
+  readonly cephUsage?: CephUsage | undefined;
   /** The exchange to which the service publishes notifications. Undefined if it sends none. */
   readonly notificationExchange?: string | undefined;
   /**
@@ -101,6 +101,14 @@ export interface ControlPlaneIntegration {
    * fields.
    */
   readonly sectionFields?: z.ZodRawShape;
+  /** Defaults to the presence of the field `rbd` or `cephfs`. */
+  readonly cephUsage?: CephUsage;
+}
+
+/** Decides whether a spec of the service needs `spec.ceph`. `expression` returns the same test in CEL. */
+export interface CephUsage {
+  readonly isUsed: (spec: never) => boolean;
+  readonly expression: (spec: string) => string;
 }
 
 /** The fields of the control plane spec that `managedFields` can read. */

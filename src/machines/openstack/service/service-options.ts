@@ -144,9 +144,13 @@ export interface WorkerOptions<Spec> extends WorkloadContainerOptions<Spec> {
   readonly scaling?: 'single' | 'exclusive' | 'replicated';
   /**
    * Set to run one Deployment per storage backend. `list` returns their names. Each Pod gets its own name in the
-   * environment variable `variable`.
+   * environment variable `variable`. `container` adapts the container of one backend.
    */
-  readonly backends?: { readonly list: (spec: Spec) => readonly string[]; readonly variable: string };
+  readonly backends?: {
+    readonly list: (spec: Spec) => readonly string[];
+    readonly variable: string;
+    readonly container?: (backend: string) => ContainerOverrides<Spec>;
+  };
   /** Returns false if the spec does not need the worker. By default, the worker always runs. */
   readonly isEnabled?: (spec: Spec) => boolean;
   /**

@@ -103,7 +103,7 @@ function deploymentOptions(
     pod: (scope: ServiceScope) => {
       const container = build(scope);
       const env = options.env && { env: options.env(scope, id, container.env) };
-      return restrictedPodSpec(scope, { ...container, ...env, scheduling: scope.cr.spec });
+      return restrictedPodSpec(scope, { scheduling: scope.cr.spec, ...container, ...env });
     },
   };
 }
@@ -182,7 +182,7 @@ function workerResources(
     if (isEnabled?.(spec) === false) return 0;
     return scaling === 'replicated' ? replicasOfComponent(spec, id) : Math.min(spec.replicas, 1);
   };
-  const deploymentFor = (deploymentId: string, env: ContainerOptions['env'] = {}) =>
+  const deploymentFor = (deploymentId: string, backend = '') =>
     deploymentResource<BaseServiceSpec>({
       id: deploymentId,
       replicas,
@@ -200,7 +200,9 @@ function workerResources(
           requests: { memory: '256Mi' },
           ...probes,
         };
-        const container = { ...defaults, ...worker.container?.(scope, defaults) };
+        const shared = { ...defaults, ...worker.container?.(scope, defaults) };
+        const container = { ...shared, ...backends?.container?.(backend)(scope, shared) };
+        const env = backends && { [backends.variable]: backend };
         return {
           ...container,
           command: withRelaxedPythonGc(container.command),
@@ -208,10 +210,7 @@ function workerResources(
         };
       }),
     });
-  if (backends !== undefined)
-    return [
-      deploymentPerBackend(id, backends.list, (each, name) => deploymentFor(each, { [backends.variable]: name })),
-    ];
+  if (backends !== undefined) return [deploymentPerBackend(id, backends.list, deploymentFor)];
   const workload = worker.isCheck ? asServiceCheck(deploymentFor(id)) : deploymentFor(id);
   return [
     ...(service ? [service] : []),

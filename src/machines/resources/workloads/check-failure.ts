@@ -18,18 +18,18 @@ export interface CheckFailure extends Pick<ResourceObservation, 'reason' | 'mess
 }
 
 /**
- * Translates the result of a failing check Pod into a status. `id` is the ID of the workload and the name of its
- * container. Returns undefined if no Pod is failing, or if `describe` does not know the result's code.
+ * Translates the result of a failing check Pod into a status. `id` is the ID of the workload. Returns undefined if no Pod is failing, or if `describe` does not know the result's code.
  */
 export function diagnoseCheck<Spec>(
   scope: RenderContext<Spec>,
   id: string,
   describe: (failure: Failure) => CheckFailure | undefined,
+  container = id,
 ): Report | undefined {
   const pods = listWorkloadPods(scope, id);
   const failure = findPodFailure(pods) ?? findRecentlyCrashedPod(scope, pods);
   const pod = pods.find(({ metadata }) => metadata.name === failure?.involvedObject.name);
-  const result = failureResult.ofContainer(pod, id);
+  const result = failureResult.ofContainer(pod, container);
   const described = result && describe(result);
   if (failure === undefined || described === undefined) return undefined;
   const { isTransient, available, ...problem } = described;

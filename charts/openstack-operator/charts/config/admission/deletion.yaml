@@ -74,6 +74,7 @@ spec:
         + ['RabbitMQ/' + variables.name + '-rabbitmq']
         + (has(variables.cloud.spec.ovnNetwork) ? ['OVNNetwork/' + variables.name + '-ovn'] : [])
         + ['Glance/' + variables.name + '-glance']
+        + (has(variables.cloud.spec.cinder) ? ['Cinder/' + variables.name + '-cinder'] : [])
         + ['Nova/' + variables.name + '-nova']
     - name: keySecrets
       expression: |-
@@ -202,6 +203,7 @@ spec:
         (has(variables.cloud.spec.mariadbRef) ? ['MariaDB/' + string(variables.cloud.spec.mariadbRef)] : [])
         + (has(variables.cloud.spec.rabbitmqRef) ? ['RabbitMQ/' + string(variables.cloud.spec.rabbitmqRef)] : [])
         + (has(variables.cloud.spec.glanceRef) ? ['Glance/' + string(variables.cloud.spec.glanceRef)] : [])
+        + (has(variables.cloud.spec.cinderRef) ? ['Cinder/' + string(variables.cloud.spec.cinderRef)] : [])
     - name: keySecrets
       expression: |-
         (has(variables.cloud.spec.mariadbRef) ? [string(variables.cloud.spec.mariadbRef) + '-root-password'] : [])

@@ -72,7 +72,8 @@ spec:
         (has(it.spec.messageQueue) ? (has(it.spec.messageQueue.secretName) ? ' spec.messageQueue.secretName=' + it.spec.messageQueue.secretName : '') : '') +
         (has(it.spec.notifications) ? (has(it.spec.notifications.external) ? (has(it.spec.notifications.external.secretName) ? ' spec.notifications.external.secretName=' + it.spec.notifications.external.secretName : '') : '') : '') +
         (has(it.spec.rbd) ? (has(it.spec.rbd.secretName) ? ' spec.rbd.secretName=' + it.spec.rbd.secretName : '') : '') +
-        (has(it.spec.backup) ? (has(it.spec.backup.secretName) ? ' spec.backup.secretName=' + it.spec.backup.secretName : '') : '') +
+        (has(it.spec.backup) ? (has(it.spec.backup.secretName) ? ' spec.backup.secretName=' + it.spec.backup.secretName : '') +
+        (has(it.spec.backup.s3) ? (has(it.spec.backup.s3.secretName) ? ' spec.backup.s3.secretName=' + it.spec.backup.s3.secretName + '=' + (has(it.spec.backup.s3.endpoint) ? string(it.spec.backup.s3.endpoint).replace(' ', '%20') : '') : '') : '') : '') +
         (has(it.spec.extraConfig) ? it.spec.extraConfig.map(item1, (has(item1.secretName) ? ' spec.extraConfig[].secretName=' + item1.secretName + '=' + (has(item1.section) ? string(item1.section).replace(' ', '%20') : '') + '=' + (has(item1.key) ? string(item1.key).replace(' ', '%20') : '') + '=' + (has(item1.components) ? item1.components.join(',').replace(' ', '%20') : '') : '')).join('') : '')) +
         (request.kind.kind != 'Placement' ? '' :
         (has(it.spec.overrides) ? it.spec.overrides.map(item1, (has(item1.files) ? item1.files.map(item2, (has(item2.secretName) ? ' spec.overrides[].files[].secretName=' + item2.secretName + '=' + (has(item1.targets) ? item1.targets.join(',').replace(' ', '%20') : '') : '')).join('') : '')).join('') : '') +
@@ -167,7 +168,8 @@ spec:
         (has(it.spec.cinder) ? (has(it.spec.cinder.database) ? (has(it.spec.cinder.database.secretName) ? ' spec.cinder.database.secretName=' + it.spec.cinder.database.secretName : '') : '') +
         (has(it.spec.cinder.messageQueue) ? (has(it.spec.cinder.messageQueue.secretName) ? ' spec.cinder.messageQueue.secretName=' + it.spec.cinder.messageQueue.secretName : '') : '') +
         (has(it.spec.cinder.rbd) ? (has(it.spec.cinder.rbd.secretName) ? ' spec.cinder.rbd.secretName=' + it.spec.cinder.rbd.secretName : '') : '') +
-        (has(it.spec.cinder.backup) ? (has(it.spec.cinder.backup.secretName) ? ' spec.cinder.backup.secretName=' + it.spec.cinder.backup.secretName : '') : '') +
+        (has(it.spec.cinder.backup) ? (has(it.spec.cinder.backup.secretName) ? ' spec.cinder.backup.secretName=' + it.spec.cinder.backup.secretName : '') +
+        (has(it.spec.cinder.backup.s3) ? (has(it.spec.cinder.backup.s3.secretName) ? ' spec.cinder.backup.s3.secretName=' + it.spec.cinder.backup.s3.secretName + '=' + (has(it.spec.cinder.backup.s3.endpoint) ? string(it.spec.cinder.backup.s3.endpoint).replace(' ', '%20') : '') : '') : '') : '') +
         (has(it.spec.cinder.extraConfig) ? it.spec.cinder.extraConfig.map(item1, (has(item1.secretName) ? ' spec.cinder.extraConfig[].secretName=' + item1.secretName + '=' + (has(item1.section) ? string(item1.section).replace(' ', '%20') : '') + '=' + (has(item1.key) ? string(item1.key).replace(' ', '%20') : '') + '=' + (has(item1.components) ? item1.components.join(',').replace(' ', '%20') : '') : '')).join('') : '') : '') +
         (has(it.spec.placement) ? (has(it.spec.placement.database) ? (has(it.spec.placement.database.secretName) ? ' spec.placement.database.secretName=' + it.spec.placement.database.secretName : '') : '') +
         (has(it.spec.placement.extraConfig) ? it.spec.placement.extraConfig.map(item1, (has(item1.secretName) ? ' spec.placement.extraConfig[].secretName=' + item1.secretName + '=' + (has(item1.section) ? string(item1.section).replace(' ', '%20') : '') + '=' + (has(item1.key) ? string(item1.key).replace(' ', '%20') : '') : '')).join('') : '') : '') +

@@ -60,7 +60,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: Cinder deploys the OpenStack Block Storage service, which stores volumes and their backups in Ceph.
+          description: Cinder deploys the OpenStack Block Storage service, which stores volumes in Ceph or on PersistentVolumeClaims.
           properties:
             apiVersion:
               type: string
@@ -898,7 +898,7 @@ spec:
                   default:
                     - name: ceph
                       pool: volumes
-                  description: Ceph pools for volumes. The operator creates one volume type for each backend, and the first one is the default. Defaults to one backend named ceph with the pool volumes.
+                  description: Locations for volumes. Each backend gets a volume type, and the first one is the default. Defaults to one backend named ceph with the pool volumes.
                   minItems: 1
                   maxItems: 32
                   type: array
@@ -915,25 +915,49 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                             message: the backend name must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as ssd
-                        description: Name of the backend and of its volume type. Its section in cinder.conf is rbd-NAME.
+                        description: Name of the backend and of its volume type. Its section in cinder.conf is rbd-NAME or file-NAME.
                       pool:
+                        description: Name of the Ceph pool for the volumes. Requires spec.ceph.
                         type: string
                         maxLength: 64
                         pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
                             message: pool must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as volumes
-                        description: Name of the Ceph pool for the volumes of this backend.
+                      storage:
+                        description: PersistentVolumeClaim for the volumes, instead of a pool. ReadWriteOnce limits the cloud to one compute node.
+                        type: object
+                        properties:
+                          size:
+                            default: 10Gi
+                            description: Size of the volume. Cannot be decreased once the volume may hold data. Defaults to 10Gi.
+                            x-kubernetes-validations:
+                              - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0)))"
+                                message: size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
+                          storageClassName:
+                            description: Name of the StorageClass for the volume. Immutable once the volume may hold data. Defaults to the cluster's default StorageClass.
+                            type: string
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                          accessMode:
+                            description: Access mode of the volume. ReadWriteMany lets several nodes mount it, and needs a StorageClass that supports it, such as NFS. Immutable once the volume may hold data. Defaults to ReadWriteOnce.
+                            type: string
+                            enum:
+                              - ReadWriteOnce
+                              - ReadWriteMany
                     required:
                       - name
-                      - pool
                 backup:
-                  description: If set, the operator runs cinder-backup, which stores volume backups in a Ceph pool.
+                  description: If set, the operator runs cinder-backup, which stores backups of volumes.
                   type: object
                   properties:
                     pool:
-                      default: backups
-                      description: Name of the Ceph pool for backups. Defaults to backups.
+                      description: Name of the Ceph pool. Defaults to backups without storage and s3.
                       type: string
                       maxLength: 64
                       pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
@@ -960,6 +984,73 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    storage:
+                      description: PersistentVolumeClaim for the backups, instead of a pool.
+                      type: object
+                      properties:
+                        size:
+                          default: 10Gi
+                          description: Size of the volume. Cannot be decreased once the volume may hold data. Defaults to 10Gi.
+                          x-kubernetes-validations:
+                            - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0)))"
+                              message: size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes
+                          maxLength: 32
+                          x-kubernetes-int-or-string: true
+                        storageClassName:
+                          description: Name of the StorageClass for the volume. Immutable once the volume may hold data. Defaults to the cluster's default StorageClass.
+                          type: string
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                        accessMode:
+                          description: Access mode of the volume. ReadWriteMany lets several nodes mount it, and needs a StorageClass that supports it, such as NFS. Immutable once the volume may hold data. Defaults to ReadWriteOnce.
+                          type: string
+                          enum:
+                            - ReadWriteOnce
+                            - ReadWriteMany
+                    s3:
+                      description: S3 bucket for the backups, instead of a pool.
+                      type: object
+                      properties:
+                        endpoint:
+                          type: string
+                          maxLength: 253
+                          pattern: ^https?:\/\/[-A-Za-z0-9.]+(:[0-9]{1,5})?$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^https?:\/\/[-A-Za-z0-9.]+(:[0-9]{1,5})?$')
+                              message: endpoint must be a URL without a path or credentials, such as https://s3.example.org
+                          description: URL of the S3 API, such as https://s3.example.org.
+                        bucket:
+                          type: string
+                          maxLength: 63
+                          pattern: ^[a-z0-9][-a-z0-9.]+[a-z0-9]$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9][-a-z0-9.]+[a-z0-9]$')
+                              message: bucket must be an S3 bucket name without a path
+                          description: Name of an existing bucket.
+                        region:
+                          default: us-east-1
+                          description: Region of the bucket. Defaults to us-east-1.
+                          type: string
+                          maxLength: 63
+                          pattern: ^[-A-Za-z0-9_]+$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[-A-Za-z0-9_]+$')
+                              message: region must contain only letters, digits, hyphens and underscores
+                        secretName:
+                          type: string
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                          description: Name of a Secret with the keys accessKeyID and secretAccessKey. If the Secret also has the key ca.crt, only that CA is trusted.
+                      required:
+                        - endpoint
+                        - bucket
+                        - secretName
                 extraConfig:
                   default: []
                   description: Options to set in the configuration files of the service. Options that the operator manages, and options for credentials, access control or code, are rejected.
@@ -987,7 +1078,7 @@ spec:
                         messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because it controls which code runs or with which privileges. Build the change into the image instead'"
                       - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
                         messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because a custom log format can prevent the operator from redacting passwords'"
-                      - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username backend_host backup_ceph_pool backup_ceph_user cluster default_volume_type enabled_backends rbd_cluster_name rbd_pool rbd_secret_uuid rbd_user report_interval state_path volume_backend_name '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
+                      - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username backend_host backup_ceph_pool backup_ceph_user backup_posix_path backup_s3_endpoint_url backup_s3_store_bucket cluster default_volume_type enabled_backends rbd_cluster_name rbd_pool rbd_secret_uuid rbd_user report_interval state_path volume_backend_name '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
                         messageExpression: "'[' + self.section + '] ' + self.key + ' must not be set, because the operator manages it. Use its spec field if one exists'"
                       - rule: "!self.key.matches('[A-Z]')"
                         messageExpression: "'[' + self.section + '] ' + self.key + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
@@ -1082,6 +1173,7 @@ spec:
                       - node-requests
                       - cinder-heartbeat
                       - cinder-root-helper
+                      - cinder-claim-encryption
                       - cinder-internal-keystone
                       - cinder-restored-volumes
                 housekeeping:
@@ -1113,12 +1205,16 @@ spec:
                         - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
                           message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
                       description: Time for which the rows of deleted objects are kept. Defaults to 720h. Must be a duration from 24h to 87600h, in steps of 24h.
-              required:
-                - ceph
               description: Desired state of the Cinder resource.
               x-kubernetes-validations:
                 - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                   message: release must match the OpenStack release in the tag of image. Change one of them, or remove release
+                - rule: self.backends.all(b, has(b.pool) != has(b.storage))
+                  message: each backend must have either pool or storage
+                - rule: "!has(self.backup) || (!has(self.backup.pool) && !has(self.backup.storage)) || (!has(self.backup.s3) && has(self.backup.pool) != has(self.backup.storage))"
+                  message: backup must have at most one of pool, storage and s3
+                - rule: has(self.ceph) == (self.backends.exists(b, has(b.pool)) || (has(self.backup) && !has(self.backup.storage) && !has(self.backup.s3)))
+                  message: ceph must be set if and only if a backend or the backups use a Ceph pool
                 - rule: "!has(self.backup) || self.backup.user != self.rbd.user || self.backup.secretName == self.rbd.secretName"
                   message: backup.secretName must equal rbd.secretName if both fields name the same user, because a user has one key
                 - rule: "!has(self.image) || !self.image.matches('(^|/)cinder-api(:[^/@]*)?@')"
@@ -2001,6 +2097,17 @@ spec:
                     required:
                       - name
                       - secretUUID
+                claimBackends:
+                  description: Names of the backends that store their volumes on a PersistentVolumeClaim.
+                  maxItems: 64
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 32
+                volumeNode:
+                  description: Name of the node that has the ReadWriteOnce backends. It is the only node that can run nova-compute.
+                  type: string
+                  maxLength: 253
                 capabilities:
                   description: What the resource offers now. A plan shows how a change affects this list.
                   maxItems: 512

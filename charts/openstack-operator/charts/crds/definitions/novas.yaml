@@ -1350,6 +1350,7 @@ spec:
                       - nova-queued-builds
                       - nova-node-identity
                       - nova-restored-instances
+                      - nova-claim-volumes
                       - nova-scp-protocol
                 housekeeping:
                   description: If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.

@@ -70,7 +70,7 @@ export function cleanUpJob(
     verb: 'clean-up',
     names: ({ backends, backup }) => [
       `cinder-scheduler/${cinderHost}`,
-      ...backends.map(({ name }) => `cinder-volume/${cinderHost}@${backendSection(name)}`),
+      ...backends.map((backend) => `cinder-volume/${cinderHost}@${backendSection(backend)}`),
       ...(backup ? [`cinder-backup/${cinderHost}`] : []),
     ],
     otherInputs: (scope) => ({ image: imageFor(scope, 'cinder-api') }),

@@ -1,6 +1,8 @@
 import { pythonProgram } from '../../../engine/asset.ts';
 import { commit, definePatches, forProbes } from '../../patches/patch.ts';
 
+const remoteFsConnector = 'os_brick.initiator.connectors.remotefs:RemoteFsConnector.connect_volume';
+
 export const patches = definePatches({
   'node-requests': {
     images: ['cinder-api'],
@@ -27,6 +29,57 @@ export const patches = definePatches({
     onFailure: 'exit',
     onImport: 'cinder.utils',
     source: pythonProgram(import.meta.url, 'scripts/run_without_sudo.py'),
+  },
+  'cinder-claim-volumes': {
+    images: ['cinder-volume'],
+    reason:
+      'The NFS driver needs privileges to mount its share, can fill the file system, and probes the format of files that guests write. It cannot clone or extend an attached volume.',
+    upstream: { none: 'It would be a new driver for a directory that is already mounted.' },
+    targets: [
+      ...[
+        'initialize_connection uses get_active_image_from_info _qemu_img_info',
+        '_create_snapshot_online(self, snapshot, backing_filename, new_snap_path) uses _do_create_snapshot',
+        '_nova_assisted_vol_snap_delete(self, context, snapshot, delete_info)',
+        '_read_info_file(self, info_path, empty_if_missing)',
+        '_local_path_volume_info(self, volume)',
+        '_is_volume_attached(self, volume)',
+      ].map((method) => `cinder.volume.drivers.nfs:NfsDriver.${method}`),
+      'cinder.image.image_utils:fetch_verify_image uses fetch',
+      'cinder.image.image_utils:fetch_to_volume_format uses fetch replace_xenserver_image_with_coalesced_vhd',
+      remoteFsConnector,
+    ],
+    onFailure: 'exit',
+    onImport: 'cinder.volume.drivers.nfs',
+    offSwitch: 'The patch is loaded only for a backend with `storage`.',
+    source: pythonProgram(import.meta.url, 'scripts/serve_claim.py'),
+  },
+  'cinder-claim-backups': {
+    images: ['cinder-backup'],
+    reason:
+      'The backup of a file volume that has snapshots **omits its data**. A user can choose the path or bucket of a backup, and backups can fill the file system.',
+    upstream: { none: 'It belongs to `cinder-claim-volumes`.' },
+    targets: [
+      'cinder.backup.manager:BackupManager._connect_device uses connect_volume',
+      'cinder.backup.drivers.posix:PosixBackupDriver.update_container_name(self, backup, container)',
+      'cinder.backup.drivers.posix:PosixBackupDriver.get_object_writer(self, container, object_name, extra_metadata)',
+      'cinder.backup.chunkeddriver:ChunkedBackupDriver._create_container uses update_container_name',
+      remoteFsConnector,
+    ],
+    onFailure: 'exit',
+    onImport: 'cinder.backup.manager',
+    offSwitch: 'The patch is not loaded if Cinder uses only Ceph.',
+    source: pythonProgram(import.meta.url, 'scripts/store_backups.py'),
+  },
+  'cinder-claim-encryption': {
+    images: ['cinder-api'],
+    reason: 'An encrypted volume on a PersistentVolumeClaim ends in the status `error`, and its owner gets no cause.',
+    upstream: { none: 'It belongs to `cinder-claim-volumes`.' },
+    targets: [
+      'cinder.volume.flows.api.create_volume:ExtractVolumeRequestTask._get_encryption_key_id uses is_encrypted',
+    ],
+    onFailure: 'skip',
+    dependsOnSpec: true,
+    source: pythonProgram(import.meta.url, 'scripts/refuse_encryption.py'),
   },
   'cinder-internal-keystone': {
     images: ['cinder-api'],

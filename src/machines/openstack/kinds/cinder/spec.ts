@@ -3,18 +3,26 @@ import type { CelValidationRule } from '../../../engine/kind.ts';
 import { cephClusterField, cephPoolField, cephUserFields } from '../../ceph/spec.ts';
 import type { ServiceSpec } from '../../service/service-spec.ts';
 import { imageTagRequiredRules } from '../../pods/images.ts';
+import { shareableStorageField } from '../../../resources/data/volume.ts';
+import { s3Field } from '../../backup/spec.ts';
+import type { CephUsage } from '../../service/service-descriptor.ts';
 import { labelNameField } from '../../../resources/field-validation.ts';
+
+const claimField = shareableStorageField.unwrap().optional();
 
 const backendSchema = z.strictObject({
   name: labelNameField(32, 'the backend name', 'ssd').describe(
-    'Name of the backend and of its volume type. Its section in cinder.conf is rbd-NAME.',
+    'Name of the backend and of its volume type. Its section in cinder.conf is rbd-NAME or file-NAME.',
   ),
-  pool: cephPoolField.describe('Name of the Ceph pool for the volumes of this backend.'),
+  pool: cephPoolField.optional().describe('Name of the Ceph pool for the volumes. Requires spec.ceph.'),
+  storage: claimField.describe(
+    'PersistentVolumeClaim for the volumes, instead of a pool. ReadWriteOnce limits the cloud to one compute node.',
+  ),
 });
 
 /** The spec fields of Cinder, apart from those that all services have. */
 export const cinderFields = {
-  ceph: cephClusterField,
+  ceph: cephClusterField.optional(),
   rbd: z
     .strictObject(cephUserFields('cinder'))
     .prefault({})
@@ -26,20 +34,45 @@ export const cinderFields = {
     .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['name'] })
     .default([{ name: 'ceph', pool: 'volumes' }])
     .describe(
-      'Ceph pools for volumes. The operator creates one volume type for each backend, and the first one is the default. Defaults to one backend named ceph with the pool volumes.',
+      'Locations for volumes. Each backend gets a volume type, and the first one is the default. Defaults to one backend named ceph with the pool volumes.',
     ),
   backup: z
     .strictObject({
-      pool: cephPoolField.default('backups').describe('Name of the Ceph pool for backups. Defaults to backups.'),
+      pool: cephPoolField.optional().describe('Name of the Ceph pool. Defaults to backups without storage and s3.'),
       ...cephUserFields('cinder-backup'),
+      storage: claimField.describe('PersistentVolumeClaim for the backups, instead of a pool.'),
+      s3: s3Field.omit({ prefix: true }).optional().describe('S3 bucket for the backups, instead of a pool.'),
     })
     .optional()
-    .describe('If set, the operator runs cinder-backup, which stores volume backups in a Ceph pool.'),
+    .describe('If set, the operator runs cinder-backup, which stores backups of volumes.'),
 };
 
 export type CinderSpec = ServiceSpec<typeof cinderFields>;
 
+/** Returns the Ceph pool for backups, or undefined if they are disabled or stored elsewhere. */
+export function getBackupPool({ backup }: Pick<CinderSpec, 'backup'>): string | undefined {
+  return backup === undefined || (backup.storage ?? backup.s3) ? undefined : (backup.pool ?? 'backups');
+}
+
+export const cinderCephUsage: CephUsage = {
+  isUsed: (spec: CinderSpec) => spec.backends.some(({ pool }) => pool) || getBackupPool(spec) !== undefined,
+  expression: (spec) =>
+    `(${spec}.backends.exists(b, has(b.pool)) || (has(${spec}.backup) && !has(${spec}.backup.storage) && !has(${spec}.backup.s3)))`,
+};
+
 export const cinderValidationRules: readonly CelValidationRule[] = [
+  {
+    rule: 'self.backends.all(b, has(b.pool) != has(b.storage))',
+    message: 'each backend must have either pool or storage',
+  },
+  {
+    rule: '!has(self.backup) || (!has(self.backup.pool) && !has(self.backup.storage)) || (!has(self.backup.s3) && has(self.backup.pool) != has(self.backup.storage))',
+    message: 'backup must have at most one of pool, storage and s3',
+  },
+  {
+    rule: `has(self.ceph) == ${cinderCephUsage.expression('self')}`,
+    message: 'ceph must be set if and only if a backend or the backups use a Ceph pool',
+  },
   {
     rule: '!has(self.backup) || self.backup.user != self.rbd.user || self.backup.secretName == self.rbd.secretName',
     message:

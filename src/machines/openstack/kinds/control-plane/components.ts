@@ -182,7 +182,7 @@ export function defineComponents(
           deletionPolicy: isOptionalService ? 'Retain' : deletionPolicy,
           imagePins,
           networkPolicy,
-          ...((configured.rbd ?? configured.cephfs) && ceph && { ceph }),
+          ...(isOpenStackService(kind) && kind.service.cephUsage?.isUsed(configured as never) && { ceph }),
           ...referenceFields(scope, referenced),
           ...releaseFields(scope, services, upgrade, component),
           ...configured,

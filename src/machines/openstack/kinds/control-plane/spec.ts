@@ -47,7 +47,6 @@ type SectionSpec = ImageSpec &
   Partial<Pick<MessagingSpec, 'messageQueue'>> & {
     readonly deletionPolicy?: string;
     readonly rbd?: object;
-    readonly cephfs?: object;
   };
 
 /** Returns a component's section of the spec, or undefined if an optional section is omitted. */

@@ -77,8 +77,8 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
 
 /** Returns the rules that require `spec.ceph` if and only if a service uses it. */
 export function cephValidationRules(services: readonly OpenStackServiceKind[]): CelValidationRule[] {
-  const uses = services.flatMap(({ service: { name, cephField } }) =>
-    cephField === undefined ? [] : `(has(self.${name}) && has(self.${name}.${cephField}))`,
+  const uses = services.flatMap(({ service: { name, cephUsage } }) =>
+    cephUsage === undefined ? [] : `(has(self.${name}) && ${cephUsage.expression(`self.${name}`)})`,
   );
   const isUsed = `(${uses.join(' || ') || 'false'})`;
   return [

@@ -8,7 +8,7 @@ import { desiredRelease } from '../../upgrade/releases.ts';
 import { kollaVenvBinary } from '../../pods/service-container.ts';
 import { glanceRestrictedOptions } from './restricted-options.ts';
 import { importEnv, importSections, isStagedPerPod } from './image-import.ts';
-import { glanceS3, s3ApiEnv, s3Files, s3Policy } from './s3.ts';
+import { glanceS3, s3ApiEnv, s3Policy } from './s3.ts';
 import { glanceFields, glanceRules, glanceUid, usesFileStore } from './spec.ts';
 import {
   glanceAudit,
@@ -62,7 +62,7 @@ export const glance = defineOpenStackService({
   dataGuards: [{ writers: ['api'], fields: protectShareableStorage('storage') }],
   storage: [glanceCeph, glanceS3],
   audit: glanceAudit,
-  files: (scope) => ({ ...glanceCeph.files(scope), ...s3Files(scope), ...s3Policy.files(scope.cr.spec) }),
+  files: (scope) => ({ ...glanceCeph.files(scope), ...glanceS3.files(scope), ...s3Policy.files(scope.cr.spec) }),
   api: {
     port,
     wsgi: 'glance.wsgi.api:application',

@@ -1,4 +1,4 @@
-import { rbdLocation, type StorageLocations } from '../../ceph/storage-change.ts';
+import { rbdLocation, s3Location, type StorageLocations } from '../../ceph/storage-change.ts';
 import { usesFileStore, type GlanceSpec } from './spec.ts';
 
 export const imageLocations: StorageLocations<GlanceSpec> = {
@@ -7,6 +7,6 @@ export const imageLocations: StorageLocations<GlanceSpec> = {
   list: (spec) => [
     ...(usesFileStore(spec) ? ['pvc'] : []),
     ...(spec.ceph && spec.rbd ? [rbdLocation(spec.ceph.fsid, spec.rbd.pool)] : []),
-    ...(spec.s3 ? [`s3://${spec.s3.endpoint.replace(/^https?:\/\//, '')}/${spec.s3.bucket}`] : []),
+    ...(spec.s3 ? [s3Location(spec.s3)] : []),
   ],
 };

@@ -10,7 +10,7 @@ import type { IniSections } from '../../config/secret-encodings.ts';
 import { parseQuantity } from '../../../../kube/quantity.ts';
 import { importMethods, isConvertedToRaw } from './image-import.ts';
 import { imageLocations } from './locations.ts';
-import { glanceS3, s3ClientEnv, s3MountedFiles, s3Sections } from './s3.ts';
+import { glanceS3, s3Sections } from './s3.ts';
 import { glanceUid, usesFileStore, type GlanceSpec as Spec } from './spec.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
 
@@ -27,7 +27,7 @@ export const glanceCeph = defineCephClient<Spec>({
 
 /** Maps the mount paths of the files that the stores need to their keys in the `-config` Secret. */
 export function storeMountedFiles(scope: RenderContext<Spec>): Readonly<Record<string, string>> {
-  return { ...glanceCeph.mountedFiles(scope.cr.spec), ...s3MountedFiles(scope) };
+  return { ...glanceCeph.mountedFiles(scope.cr.spec), ...glanceS3.mountedFiles(scope) };
 }
 
 export const glanceAudit: AuditOptions<Spec> = {
@@ -42,7 +42,7 @@ export const glanceAudit: AuditOptions<Spec> = {
     const container = {
       image: imageFor(scope, 'glance-api'),
       user: glanceUid,
-      env: s3ClientEnv(scope),
+      env: glanceS3.clientEnv(scope),
       mounts: configFileMounts(scope, files),
     };
     if (!usesFileStore(scope.cr.spec)) return container;

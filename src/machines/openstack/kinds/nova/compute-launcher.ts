@@ -16,6 +16,7 @@ const computePatches = encodeModules([
   patches['nova-queued-builds'],
   patches['nova-node-identity'],
   patches['nova-restored-instances'],
+  patches['nova-claim-volumes'],
   patches['nova-long-tasks'],
   patches['nova-heartbeat'],
 ]);

@@ -9,6 +9,7 @@ import { relatedServiceImage } from '../../pods/images.ts';
 import { getNodeGroup, defaultGroupName, nodeGroupDaemonSets } from '../../nodes/node-groups.ts';
 import { withNodeNetworkDiagnosis } from '../../nodes/node-network-diagnosis.ts';
 import { policyMounts, withPolicyDigest, type PolicySpec } from '../../service/policy.ts';
+import { volumeNodeSelector } from './claim-mounts.ts';
 import { computeLauncher } from './compute-launcher.ts';
 import { computeGracePeriodSeconds, shutdownEnv } from './shutdown.ts';
 import { computeNodeSelector, hypervisorInitContainers, hypervisorMounts, sshClientConfig } from './libvirt.ts';
@@ -76,7 +77,7 @@ export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
       config: (scope, pod) => withComputePolicyDigest(scope, configSourceDigest(scope, options.files, pod)),
       pod: (scope) =>
         kollaPodSpec(scope, {
-          nodeSelector: computeNodeSelector(scope),
+          nodeSelector: volumeNodeSelector(scope),
           hostNamespaces: 'all',
           gracePeriodSeconds: computeGracePeriodSeconds,
           initContainers: hypervisorInitContainers(scope, getNodeGroup(scope.cr.spec, group).migrationCIDR),

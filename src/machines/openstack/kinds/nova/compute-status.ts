@@ -17,6 +17,7 @@ import { defaultGroupName, getNodeGroup, listGroupsOfNode, nameForGroup } from '
 import { findMisconfiguredNodes } from '../../nodes/node-network-diagnosis.ts';
 import { listNodeProblems } from '../../nodes/node-problems.ts';
 import { computeNodes, predictNovaCapabilities, simulatedHosts } from './capabilities.ts';
+import { describeRefusedNodes, listRefusedNodes } from './claim-mounts.ts';
 import { computeNodeId } from './compute-hosts.ts';
 import { selectComputes, usesFakeDriver } from './computes.ts';
 import { listRegisteredHosts } from './host-jobs.ts';
@@ -44,7 +45,7 @@ export function listComputeProblems(scope: RenderContext<NovaSpec>): Finding[] {
     return hasFailed || total === 0 ? listNodeProblems(scope, pool) : [];
   }
   const groups = [defaultGroupName, ...(spec.nodeGroups ?? []).map(({ name }) => name)];
-  return listNodeProblems(scope, {
+  const problems = listNodeProblems(scope, {
     capability: computeNodes,
     usable,
     selected: predictNovaCapabilities(scope, scope.name, spec)[0]?.count,
@@ -52,6 +53,7 @@ export function listComputeProblems(scope: RenderContext<NovaSpec>): Finding[] {
     agents: [libvirtId, ...groups.map((group) => nameForGroup(computeNodeId, group))],
     condition,
   });
+  return [...problems, ...describeRefusedNodes(scope)];
 }
 
 export function listUnusableComputes(scope: RenderContext<NovaSpec>) {
@@ -67,11 +69,13 @@ export function listUnusableComputes(scope: RenderContext<NovaSpec>) {
 function listNodesNeedingCompute(scope: RenderContext<NovaSpec>) {
   if (usesFakeDriver(scope)) return [];
   const { spec } = scope.cr;
+  const refused = listRefusedNodes(scope);
   const registered = new Set(listRegisteredHosts(scope));
   return listLabeledNodes(scope, 'compute').filter(
     ({ metadata: { name, labels } }) =>
       registered.has(name) ||
-      listGroupsOfNode(spec, labels).some((group) => getNodeGroup(spec, group).enabled !== false),
+      (!refused.includes(name) &&
+        listGroupsOfNode(spec, labels).some((group) => getNodeGroup(spec, group).enabled !== false)),
   );
 }
 

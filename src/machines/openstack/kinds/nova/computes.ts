@@ -17,6 +17,7 @@ import { relatedServiceImage } from '../../pods/images.ts';
 import { dependencyServers } from '../../clients/server-addresses.ts';
 import { messagingProbePorts } from '../../clients/messaging.ts';
 import { configFileMounts, kollaVenvBinary, tcpConnectedProbes } from '../../pods/service-container.ts';
+import { claimMounts } from './claim-mounts.ts';
 import { listMemberHosts, listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
 import { computeLauncher } from './compute-launcher.ts';
 import { computeNodeDaemonSet, computePolicyMounts, withComputePolicyDigest } from './compute-node.ts';
@@ -86,7 +87,8 @@ export const computeWorkloads = [
 ];
 
 export const libvirt = optionalResource(libvirtDaemonSet<NovaSpec>(), (scope) => skipForOtherDriver(scope, false));
-export const nodeRollout = defineNodeRollout([libvirt, libvirtComputes]);
+export const volumeMounts = claimMounts<NovaSpec>();
+export const nodeRollout = defineNodeRollout([libvirt, libvirtComputes, volumeMounts]);
 
 export const fakeComputeStorage = perReplicaVolumes<NovaSpec>({
   id: 'compute-data',

@@ -78,6 +78,22 @@ export const patches = definePatches({
     protectsRestore: true,
     source: pythonProgram(import.meta.url, 'scripts/protect_restored_instances.py'),
   },
+  'nova-claim-volumes': {
+    images: ['nova-compute'],
+    reason:
+      'nova-compute mounts NFS volumes itself, and hangs with their server. It can start a guest from an outdated file of a volume that has snapshots.',
+    upstream: { none: 'It belongs to the patch `cinder-claim-volumes` of Cinder.' },
+    targets: [
+      `${compute}:ComputeManager`,
+      'nova.virt.libvirt.volume.nfs:LibvirtNFSVolumeDriver.get_config(self, connection_info, disk_info) uses device_path format',
+      'nova.virt.libvirt.volume.mount:_HostMountState.__init__(self, host, generation) uses list_guests',
+      'nova.virt.libvirt.driver:LibvirtDriver._volume_snapshot_create(self, context, instance, guest, volume_id, new_file)',
+      'nova.virt.libvirt.driver:LibvirtDriver._volume_snapshot_delete uses file_to_merge merge_target_file',
+    ],
+    onFailure: 'exit',
+    onImport: 'nova.virt.libvirt.driver',
+    source: pythonProgram(import.meta.url, 'scripts/use_claim_volumes.py'),
+  },
   'nova-scp-protocol': {
     images: ['nova-compute'],
     reason: 'Copying a disk to another node fails, because `scp` uses SFTP, which the migration account rejects.',

@@ -16,6 +16,7 @@ import {
   presentComputeHosts,
   areComputesSettled,
   fakeComputeStorage,
+  volumeMounts,
 } from './computes.ts';
 import { novaConfigPath } from './config.ts';
 import { rpcServerIds, frontendIds } from './control-services.ts';
@@ -95,6 +96,7 @@ export const novaSteps: NonNullable<ServiceOptions<NovaSpec>['steps']> = (
         ...hostJobs(url, buildContainer),
         computeVersionCheckJob<NovaSpec>(upgradeOptions),
         ...credentialRotation.revokeJobs,
+        volumeMounts,
       ],
     },
   };

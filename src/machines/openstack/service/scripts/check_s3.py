@@ -1,6 +1,6 @@
-"""Checks repeatedly that Glance's key can list the bucket, and write, read and delete an object in it.
+"""Checks repeatedly that the key of a service can list the bucket, and write, read and delete an object in it.
 
-`causes` in s3.ts describes each code.
+`listCauses` in s3-check.ts describes each code.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""Connects to the S3 store of Glance. `s3ClientEnv` sets the environment variables."""
+"""Connects to the S3 bucket of a service. `defineS3Check` sets the environment variables."""
 
 import os
 from typing import Any

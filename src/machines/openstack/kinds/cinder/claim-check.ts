@@ -1,0 +1,125 @@
+/** The sidecar that checks a claim of Cinder, and the status for its results. Each claim has its own, in its own Pod. */
+
+import * as z from 'zod';
+import { pythonProgram } from '../../../engine/asset.ts';
+import type { ManagedResource, Report } from '../../../engine/managed-resource.ts';
+import { hasPassed, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import {
+  infrequentReadiness,
+  minimalResourceRequests,
+  passedCheckReadiness,
+  type AdditionalContainer,
+} from '../../../resources/pods/pod-spec.ts';
+import { isPodTerminating, listComponentPods } from '../../../resources/pods/pods.ts';
+import { defineResult, selectByCode } from '../../../resources/pods/result.ts';
+import { withReport, withVariant } from '../../../resources/refinement.ts';
+import { diagnoseCheck, type CheckFailure } from '../../../resources/workloads/check-failure.ts';
+import { storeOwnerEnv, withStoreOwner } from '../../clients/store-owner.ts';
+import { Annotation, installationIDsPattern } from '../../operator.ts';
+import { kollaVenvBinary } from '../../pods/service-container.ts';
+import { cinderUid } from './client.ts';
+import { cinderConfigPath } from './config.ts';
+import type { CinderSpec } from './spec.ts';
+
+type Scope = RenderContext<CinderSpec>;
+
+export interface CheckedClaim {
+  readonly id: string;
+  readonly contents: 'volumes' | 'backups';
+  /** An SQL query for the IDs of the objects whose files are on the claim. Its last clause is WHERE. */
+  readonly objects: string;
+}
+
+const name = 'storage-check';
+const mountTimeoutMs = 180_000;
+const claimCheckScript = pythonProgram(import.meta.url, 'scripts/check_claim.py');
+const emptyResult = defineResult({ newest: z.guid().optional().catch(undefined) });
+
+export function claimCheckContainer(
+  scope: Scope,
+  { objects }: CheckedClaim,
+  { image, env, mounts }: Pick<AdditionalContainer, 'image' | 'env' | 'mounts'>,
+): AdditionalContainer {
+  const accepted = scope.cr.metadata.annotations?.[Annotation.acceptEmptyStorage] ?? '';
+  return {
+    name,
+    image,
+    mounts,
+    command: [kollaVenvBinary('python3'), claimCheckScript],
+    servers: [],
+    env: {
+      ...env,
+      ...storeOwnerEnv(scope),
+      AUDIT: JSON.stringify({ config: cinderConfigPath }),
+      STORED_OBJECTS: objects,
+      ...(installationIDsPattern.test(accepted) && { ACCEPTED_LOSSES: accepted }),
+    },
+    requests: minimalResourceRequests,
+    startup: { ...passedCheckReadiness.readiness, periodSeconds: 3, failureThreshold: 2 ** 30 },
+    readiness: { ...passedCheckReadiness.readiness, ...infrequentReadiness },
+  };
+}
+
+/** Maps each code of `check_claim.py` to a status. */
+function describeProblems(
+  scope: Scope,
+  { id, contents }: CheckedClaim,
+  workload: string,
+): Record<string, CheckFailure> {
+  const claim = `PersistentVolumeClaim/${managedResourceName(scope, id)}`;
+  const results = listComponentPods(scope, workload).map((pod) => emptyResult.ofContainer(pod, name));
+  const newest = results.map((result) => result?.params.newest).find(Boolean) ?? 'ID';
+  return {
+    unreachable: {
+      reason: 'StorageUnreachable',
+      isTransient: true,
+      message: `The file system of ${claim} does not respond. Check its disk, or its NFS server and the network path from the nodes`,
+    },
+    stale: {
+      reason: 'StorageStale',
+      message: `The NFS server no longer knows the mounted export of ${claim}. Restore the export with its files, and then delete the Pods that mount the claim`,
+    },
+    full: {
+      reason: 'StorageFull',
+      message: `The file system of ${claim} has too little free space for the ${contents} and the reserve. Free space on it, or enlarge it`,
+    },
+    noPermission: {
+      reason: 'StorageNotWritable',
+      message: `Cinder cannot write to ${claim}. Make its root directory writable for the UID ${cinderUid}, and mount it read-write`,
+    },
+    empty: {
+      reason: 'StorageEmpty',
+      message:
+        `Cinder has ${contents} on ${claim}, but the claim lacks the directory ${id}. Mount the correct disk or export, or restore the files. If the ${contents} are lost, run: ` +
+        `kubectl annotate --overwrite -n ${scope.namespace} cinder/${scope.name} ${Annotation.acceptEmptyStorage}=${newest}`,
+    },
+  };
+}
+
+/** The kubelet creates the sandbox of a Pod after it has mounted the volumes, and reports a failed mount only as an Event. */
+function diagnoseMount(scope: Scope, workload: string, { id }: CheckedClaim): Report | undefined {
+  const pod = listComponentPods(scope, workload).find((each) => !isPodTerminating(each));
+  const sandbox = pod?.status?.conditions?.find(({ type }) => type === 'PodReadyToStartContainers');
+  if (pod === undefined || sandbox?.status !== 'False' || pod.status?.phase !== 'Pending') return undefined;
+  const dueAt = Date.parse(sandbox.lastTransitionTime ?? '') + mountTimeoutMs;
+  if (!hasPassed(scope, dueAt)) return { requeueAt: dueAt };
+  const involvedObject = { kind: 'Pod', name: pod.metadata.name };
+  const message = `Pod/${involvedObject.name} does not start, probably because its node cannot mount PersistentVolumeClaim/${managedResourceName(scope, id)}. Check the Events of the Pod, the NFS server and the NFS client of the node`;
+  return { reason: 'StorageUnreachable', message, involvedObject, impact: { severity: 'Failing' } };
+}
+
+/** Reports the results of the check in the Pod of `workload`, if `findClaim` returns a claim. */
+export function withClaimDiagnosis(
+  workload: ManagedResource<CinderSpec>,
+  findClaim: (spec: CinderSpec) => CheckedClaim | undefined,
+): ManagedResource<CinderSpec> {
+  const diagnosed = withReport(workload, (scope, { health }) => {
+    const claim = findClaim(scope.cr.spec);
+    if (claim === undefined || health !== 'progressing') return undefined;
+    const problems = describeProblems(scope, claim, workload.id);
+    const diagnosis = diagnoseCheck(scope, workload.id, ({ code }) => selectByCode(problems, code), name);
+    return diagnosis ?? diagnoseMount(scope, workload.id, claim);
+  });
+  const owned = withStoreOwner(diagnosed, name);
+  return withVariant(workload, ({ cr }) => findClaim(cr.spec) && owned);
+}
