@@ -1,19 +1,17 @@
 /** The PersistentVolumeClaims of backends and backups, and the Pods that mount them (ADR 14). */
 
-import { Builtin } from '../../../../kube/object.ts';
 import { parseQuantity } from '../../../../kube/quantity.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 import { observeResource, waitingFor, withGates } from '../../../engine/gate.ts';
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
-import { getBySuffix, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
-import { deploymentVolume, isSharedStorage, type StorageSpec } from '../../../resources/data/volume.ts';
+import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import { isSharedStorage, type StorageSpec } from '../../../resources/data/volume.ts';
 import { resourcePerName, wrapWithInstances } from '../../../resources/for-each.ts';
-import { optionalResource } from '../../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
-import { withPrecondition } from '../../../resources/refinement.ts';
 import { storeOwnerEnv } from '../../clients/store-owner.ts';
-import { claimCheckContainer, withClaimDiagnosis, type CheckedClaim } from './claim-check.ts';
-import { backendClaimId, backupClaimId, type ClaimStatus } from './client.ts';
-import { backendSection, cinderHost, claimsDirectory } from './config.ts';
+import { claimCheckContainer, optionalClaim, withClaimDiagnosis, type CheckedClaim } from '../../service/claim-check.ts';
+import { backendClaimId, cinderUid, backupClaimId, type ClaimStatus } from './client.ts';
+import { backendSection, cinderConfigPath, cinderHost, claimsDirectory } from './config.ts';
 import type { CinderSpec } from './spec.ts';
 import { listUsedClaimBackends } from './storage.ts';
 import { findVolumeNode, requireOneComputeNode, scheduleOnVolumeNode } from './volume-node.ts';
@@ -27,12 +25,14 @@ interface Claim extends CheckedClaim {
   readonly workload: string;
 }
 
+const claimCheck = { script: pythonProgram(import.meta.url, 'scripts/check_claim.py'), uid: cinderUid, config: cinderConfigPath };
+
 export function listBackendClaims({ backends }: CinderSpec): Claim[] {
   return backends.flatMap((backend) => {
     const [{ name, storage }, section] = [backend, backendSection(backend)];
     const objects = `SELECT id FROM volumes WHERE host LIKE '${cinderHost}@${section}#%' AND provider_location IS NOT NULL`;
     return storage
-      ? { id: backendClaimId(name), storage, workload: `volume-${section}`, contents: 'volumes', objects }
+      ? { ...claimCheck, id: backendClaimId(name), storage, workload: `volume-${section}`, contents: 'volumes', objects }
       : [];
   });
 }
@@ -40,7 +40,7 @@ export function listBackendClaims({ backends }: CinderSpec): Claim[] {
 function listBackupClaims({ backup }: CinderSpec): Claim[] {
   const objects = "SELECT id FROM backups WHERE service LIKE '%.posix.%' AND status != 'error'";
   return backup?.storage
-    ? [{ id: backupClaimId, storage: backup.storage, workload: 'backup', contents: 'backups', objects }]
+    ? [{ ...claimCheck, id: backupClaimId, storage: backup.storage, workload: 'backup', contents: 'backups', objects }]
     : [];
 }
 
@@ -87,21 +87,7 @@ export function claimContainer(
 }
 
 function claimResource(id: string): Resource {
-  const find = (spec: CinderSpec) => listClaims(spec).find((claim) => claim.id === id);
-  const storage = (spec: CinderSpec) => find(spec)?.storage ?? { size: 0 };
-  const claim = withPrecondition(
-    deploymentVolume<CinderSpec>({ id, component: id, storage }),
-    'claim-settings',
-    (scope) => {
-      const live = getBySuffix(scope, Builtin.PersistentVolumeClaim, id)?.spec;
-      const { accessMode = 'ReadWriteOnce', storageClassName = live?.storageClassName } = storage(scope.cr.spec);
-      if (!live || (live.accessModes?.includes(accessMode) && live.storageClassName === storageClassName))
-        return undefined;
-      const message = `PersistentVolumeClaim/${managedResourceName(scope, id)} has another StorageClass or access mode than the spec, and Kubernetes cannot change them. Revert the spec, or save its files and delete the claim`;
-      return { reason: 'StorageSettingsChanged', message, stalled: true };
-    },
-  );
-  return optionalResource(claim, ({ cr }) => (find(cr.spec) ? undefined : 'The spec does not use this claim'));
+  return optionalClaim(id, (spec: CinderSpec) => listClaims(spec).find((claim) => claim.id === id)?.storage);
 }
 
 const backendClaim = (id: string): Resource =>

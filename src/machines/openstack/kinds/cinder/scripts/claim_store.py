@@ -12,6 +12,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from pods.atomic_file import write_atomically
+
 GIB = 1 << 30
 # The kubelet evicts Pods if less than 15% of the node's file system is free.
 NODE_RESERVE, OTHER_RESERVE = 0.2, 0.05
@@ -41,22 +43,6 @@ def is_written_by_guest(path: Path) -> bool:
         except (BlockingIOError, PermissionError):
             return True
     return False
-
-
-def write_atomically(path: Path, text: str) -> None:
-    """A full file system or a crash leaves the previous content."""
-    draft = path.with_name(f".{path.name}.new")
-    with draft.open("w") as file:
-        os.fchmod(file.fileno(), 0o644)
-        file.write(text)
-        file.flush()
-        os.fsync(file.fileno())
-    draft.replace(path)
-    directory = os.open(path.parent, os.O_RDONLY)
-    try:
-        os.fsync(directory)
-    finally:
-        os.close(directory)
 
 
 class Store:

@@ -1,43 +1,65 @@
-/** The sidecar that checks a claim of Cinder, and the status for its results. Each claim has its own, in its own Pod. */
+/** A claim that holds the files of users, the container that checks it, and the status for its results (ADR 14). */
 
 import * as z from 'zod';
-import { pythonProgram } from '../../../engine/asset.ts';
-import type { ManagedResource, Report } from '../../../engine/managed-resource.ts';
-import { hasPassed, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import { Builtin } from '../../../kube/object.ts';
+import type { PythonProgram } from '../../engine/programs.ts';
+import type { ManagedResource, Report } from '../../engine/managed-resource.ts';
+import { getBySuffix, hasPassed, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import {
   infrequentReadiness,
   minimalResourceRequests,
   passedCheckReadiness,
   type AdditionalContainer,
-} from '../../../resources/pods/pod-spec.ts';
-import { isPodTerminating, listComponentPods } from '../../../resources/pods/pods.ts';
-import { defineResult, selectByCode } from '../../../resources/pods/result.ts';
-import { withReport, withVariant } from '../../../resources/refinement.ts';
-import { diagnoseCheck, type CheckFailure } from '../../../resources/workloads/check-failure.ts';
-import { storeOwnerEnv, withStoreOwner } from '../../clients/store-owner.ts';
-import { Annotation, installationIDsPattern } from '../../operator.ts';
-import { kollaVenvBinary } from '../../pods/service-container.ts';
-import { cinderUid } from './client.ts';
-import { cinderConfigPath } from './config.ts';
-import type { CinderSpec } from './spec.ts';
+} from '../../resources/pods/pod-spec.ts';
+import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
+import { defineResult, selectByCode } from '../../resources/pods/result.ts';
+import { deploymentVolume, type StorageSpec } from '../../resources/data/volume.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import { withPrecondition, withReport, withVariant } from '../../resources/refinement.ts';
+import { diagnoseCheck, type CheckFailure } from '../../resources/workloads/check-failure.ts';
+import { storeOwnerEnv, withStoreOwner } from '../clients/store-owner.ts';
+import { Annotation, installationIDsPattern } from '../operator.ts';
+import { kollaVenvBinary } from '../pods/service-container.ts';
 
-type Scope = RenderContext<CinderSpec>;
+type Scope = RenderContext<unknown>;
 
 export interface CheckedClaim {
   readonly id: string;
-  readonly contents: 'volumes' | 'backups';
+  readonly contents: 'volumes' | 'backups' | 'instance disks';
+  /** A program that uses `pods.claim_check`. */
+  readonly script: PythonProgram;
+  readonly uid: number;
+  /** The path of the configuration file with the database URL. */
+  readonly config: string;
   /** An SQL query for the IDs of the objects whose files are on the claim. Its last clause is WHERE. */
   readonly objects: string;
 }
 
 const name = 'storage-check';
 const mountTimeoutMs = 180_000;
-const claimCheckScript = pythonProgram(import.meta.url, 'scripts/check_claim.py');
 const emptyResult = defineResult({ newest: z.guid().optional().catch(undefined) });
+
+/** Declares the PVC while `findStorage` returns its settings. An existing PVC is kept afterwards. */
+export function optionalClaim<Spec>(id: string, findStorage: (spec: Spec) => StorageSpec | undefined): ManagedResource<Spec> {
+  const storage = (spec: Spec) => findStorage(spec) ?? { size: 0 };
+  const claim = withPrecondition(
+    deploymentVolume<Spec>({ id, component: id, storage }),
+    'claim-settings',
+    (scope) => {
+      const live = getBySuffix(scope, Builtin.PersistentVolumeClaim, id)?.spec;
+      const { accessMode = 'ReadWriteOnce', storageClassName = live?.storageClassName } = storage(scope.cr.spec);
+      if (!live || (live.accessModes?.includes(accessMode) && live.storageClassName === storageClassName))
+        return undefined;
+      const message = `PersistentVolumeClaim/${managedResourceName(scope, id)} has another StorageClass or access mode than the spec, and Kubernetes cannot change them. Revert the spec, or save its files and delete the claim`;
+      return { reason: 'StorageSettingsChanged', message, stalled: true };
+    },
+  );
+  return optionalResource(claim, ({ cr }) => (findStorage(cr.spec) ? undefined : 'The spec does not use this claim'));
+}
 
 export function claimCheckContainer(
   scope: Scope,
-  { objects }: CheckedClaim,
+  { objects, script, config }: CheckedClaim,
   { image, env, mounts }: Pick<AdditionalContainer, 'image' | 'env' | 'mounts'>,
 ): AdditionalContainer {
   const accepted = scope.cr.metadata.annotations?.[Annotation.acceptEmptyStorage] ?? '';
@@ -45,12 +67,12 @@ export function claimCheckContainer(
     name,
     image,
     mounts,
-    command: [kollaVenvBinary('python3'), claimCheckScript],
+    command: [kollaVenvBinary('python3'), script],
     servers: [],
     env: {
       ...env,
       ...storeOwnerEnv(scope),
-      AUDIT: JSON.stringify({ config: cinderConfigPath }),
+      AUDIT: JSON.stringify({ config }),
       STORED_OBJECTS: objects,
       ...(installationIDsPattern.test(accepted) && { ACCEPTED_LOSSES: accepted }),
     },
@@ -60,10 +82,10 @@ export function claimCheckContainer(
   };
 }
 
-/** Maps each code of `check_claim.py` to a status. */
+/** Maps each code of `pods/claim_check.py` to a status. */
 function describeProblems(
   scope: Scope,
-  { id, contents }: CheckedClaim,
+  { id, contents, uid }: CheckedClaim,
   workload: string,
 ): Record<string, CheckFailure> {
   const claim = `PersistentVolumeClaim/${managedResourceName(scope, id)}`;
@@ -85,13 +107,13 @@ function describeProblems(
     },
     noPermission: {
       reason: 'StorageNotWritable',
-      message: `Cinder cannot write to ${claim}. Make its root directory writable for the UID ${cinderUid}, and mount it read-write`,
+      message: `${scope.kind} cannot write to ${claim}. Make its root directory writable for the UID ${uid}, and mount it read-write`,
     },
     empty: {
       reason: 'StorageEmpty',
       message:
-        `Cinder has ${contents} on ${claim}, but the claim lacks the directory ${id}. Mount the correct disk or export, or restore the files. If the ${contents} are lost, run: ` +
-        `kubectl annotate --overwrite -n ${scope.namespace} cinder/${scope.name} ${Annotation.acceptEmptyStorage}=${newest}`,
+        `${scope.kind} has ${contents} on ${claim}, but the claim lacks their files. Mount the correct disk or export, or restore the files. If the ${contents} are lost, run: ` +
+        `kubectl annotate --overwrite -n ${scope.namespace} ${scope.kind.toLowerCase()}/${scope.name} ${Annotation.acceptEmptyStorage}=${newest}`,
     },
   };
 }
@@ -109,10 +131,10 @@ function diagnoseMount(scope: Scope, workload: string, { id }: CheckedClaim): Re
 }
 
 /** Reports the results of the check in the Pod of `workload`, if `findClaim` returns a claim. */
-export function withClaimDiagnosis(
-  workload: ManagedResource<CinderSpec>,
-  findClaim: (spec: CinderSpec) => CheckedClaim | undefined,
-): ManagedResource<CinderSpec> {
+export function withClaimDiagnosis<Spec>(
+  workload: ManagedResource<Spec>,
+  findClaim: (spec: Spec) => CheckedClaim | undefined,
+): ManagedResource<Spec> {
   const diagnosed = withReport(workload, (scope, { health }) => {
     const claim = findClaim(scope.cr.spec);
     if (claim === undefined || health !== 'progressing') return undefined;
