@@ -1,5 +1,5 @@
 // @module-tag gate
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -124,16 +124,17 @@ it.each([
  * Extends the fake Nova with one locked instance and its domain. It runs the startup and the periodic tasks, prints each
  * action that reaches Nova, and prints the lock at the end.
  */
-const restoredInstance = `instance = Object(uuid="a", host="node", locked=True, locked_by="admin", launched_at="then", save=lambda: None,
+const restoredInstance = `instance = Object(uuid=state.get("uuid", "a"), host="node", locked=True, locked_by="admin", launched_at="then", save=lambda: None,
     vm_state=state["record"], task_state=state.get("task"), system_metadata={"locked_reason": state["reason"]})
 nova = sys.modules["nova"]
-nova.service.CONF, nova.service.LOG = Object(compute_driver="libvirt"), Object(warning=lambda *_, **__: None)
+nova.service.CONF = Object(compute_driver="libvirt", instances_path=state.get("directory", "/missing"))
+nova.service.LOG = Object(warning=lambda *_, **__: None)
 nova.objects.Instance = Object(get_by_uuid=lambda *_, **__: instance)
 nova.objects.InstanceList = Object(get_by_filters=lambda *_, **__: [instance])
 nova.objects.BlockDeviceMappingList = Object(get_by_instance_uuid=lambda *_: [Object(volume_id=state.get("volume"))])
 class Manager:
     host, _set_instance_obj_error_state = "node", None
-    driver = Object(manage_image_cache=lambda *_: print("purge"), list_instance_uuids=lambda: ["a", "orphan"],
+    driver = Object(manage_image_cache=lambda *_: print("purge"), list_instance_uuids=lambda: state.get("domains", ["a", "orphan"]),
         _host=Object(get_guest=lambda _: Object(get_all_disks=lambda: [Object(serial=None)])))
     _periodic_tasks = [("_reclaim_queued_deletes", lambda: print("reclaim"))]
     def _get_power_state(self, instance): return state["domain"]
@@ -177,6 +178,24 @@ it.each([
     expect(result).toMatchObject({ code: 0, stderr: '', stdout: row.output });
   },
 );
+
+const [ownUuid, otherUuid] = ['7d2c4a0e-5a3b-4f7e-9a51-0d0f3c1b2a44', '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77'];
+
+it.each([
+  { isShared: true, owner: ownUuid, isCleaned: true },
+  { isShared: true, owner: otherUuid, isCleaned: false },
+  { isShared: false, owner: otherUuid, isCleaned: true },
+])('nova-compute keeps the shared image cache for the disk of an unlisted instance: %o', async (row) => {
+  const directory = mkdtempSync(join(tmpdir(), 'instances-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  mkdirSync(join(directory, row.owner));
+  writeFileSync(join(directory, row.owner, 'disk'), '');
+  const mount = 'os.path.ismount = lambda _: state["isShared"]\n';
+  const program = fakeNova + restoredInstance + mount + launcherWith('nova-restored-instances');
+  const state = { ...row, directory, uuid: ownUuid, domains: [], record: 'active', domain: 1, reason, nodes: {} };
+  const stdout = `${allActions}${row.isCleaned ? 'purge\n' : ''}None \n`;
+  expect(await runLauncher(program, 'nova-compute', state)).toMatchObject({ code: 0, stderr: '', stdout });
+});
 
 /** Replaces Cinder with a service that sends two heartbeats. It prints each capability report and its readiness. */
 const fakeCinder = `import json, os, sys

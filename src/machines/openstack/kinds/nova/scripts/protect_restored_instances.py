@@ -1,5 +1,7 @@
 """Keeps nova-compute from acting on outdated records after a restore."""
 
+import os
+from pathlib import Path
 from typing import Any
 
 from nova import objects
@@ -18,6 +20,13 @@ def has_recorded_volumes(manager: Any, context: Any, instance: Any) -> bool:
     recorded = objects.BlockDeviceMappingList.get_by_instance_uuid(context, instance.uuid)
     disks = manager.driver._host.get_guest(instance).get_all_disks()
     return {each.volume_id for each in recorded if each.volume_id} == {each.serial for each in disks if each.serial}
+
+
+def list_shared_disk_owners() -> set[str]:
+    """Returns the UUID of each instance that has a disk on the shared volume, on whichever node it runs."""
+    directory = nova_service.CONF.instances_path
+    disks = Path(directory).glob("????????-????-????-????-????????????/disk*") if os.path.ismount(directory) else ()
+    return {disk.parent.name for disk in disks}
 
 
 def confirm_instance(manager: Any, context: Any, instance: Any) -> bool:
@@ -66,8 +75,14 @@ def protect_restored_instances(manager: Any) -> None:
         return [each for each in get_local_instances(*args, **kwargs) if not is_unconfirmed(each)]
 
     def manage_cache_if_all_known(context: Any, instances: Any) -> None:
-        """Nova would delete the backing file of a domain that was created after the backup."""
-        if {*manager.driver.list_instance_uuids()} <= {each.uuid for each in instances}:
+        """Nova would delete the backing file of an instance that was created after the backup.
+
+        On a shared volume, `instances` also omits those of a node that has been down for 24 hours.
+        """
+        owners = {*manager.driver.list_instance_uuids(), *list_shared_disk_owners()}
+        if unknown := owners - {each.uuid for each in instances}:
+            nova_service.LOG.warning("Not cleaning the image cache, which %s may still use", sorted(unknown))
+        else:
             manage_image_cache(context, instances)
 
     def run_safe_tasks(context: Any, **kwargs: Any) -> Any:
