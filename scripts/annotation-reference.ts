@@ -67,10 +67,10 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
       'Confirms that the service may [stop using a storage location](../operate/change-storage.md). Images, volumes or instance disks that remain there become unusable. The operator does not delete them. The value applies to one version of the spec, so it cannot confirm a later change.',
   },
   acceptEmptyStorage: {
-    on: 'A Cinder that reports `StorageEmpty`',
+    on: 'A Cinder or Nova that reports `StorageEmpty`',
     value: 'The ID in the condition message. Separate several IDs with commas.',
     description:
-      'Confirms that the [volumes or backups on a claim are lost](../configure/cinder.md#replace-a-lost-disk), so that Cinder starts with an empty directory. The value has no effect once the claim has a newer volume or backup.',
+      'Confirms that the [volumes or backups on a claim are lost](../configure/cinder.md#replace-a-lost-disk), so that Cinder starts with an empty directory. The value has no effect once the claim has a newer volume or backup. On a Nova, it confirms the loss of the instance disks, and each affected instance can then get a new disk from its image.',
   },
   takeOverFrom: {
     on: 'A control plane or a service that reports `StoreInUse`',

@@ -96,6 +96,7 @@ export default defineConfig({
           page('Configure storage and Pod scheduling', '/configure/storage-and-scheduling'),
           page('Customize Pods with overrides', '/configure/overrides'),
           page('Use Ceph', '/configure/ceph'),
+          page('Store images and disks on NFS', '/configure/nfs'),
           page('Store images in S3', '/configure/s3-images'),
           page('Import and convert images', '/configure/image-import'),
           page('Offer object storage', '/configure/object-storage'),

@@ -18,18 +18,24 @@ CODES = {
     **dict.fromkeys((errno.EACCES, errno.EPERM, errno.EROFS), "noPermission"),
 }
 
+# A slow database, or the import of its client, must not count as a file system that hangs.
+is_querying = threading.Event()
+
 
 def require_no_loss(root: Path, has_files: Callable[[str], bool] = lambda _: False) -> None:
     """Raises CheckError if the database lists an object without files, unless $ACCEPTED_LOSSES has the newest one's ID.
 
     That confirmation expires with the next object.
     """
-    from pods.audit import query
-
+    is_querying.set()
     try:
+        from pods.audit import query
+
         stored = query(f"{os.environ['STORED_OBJECTS']} AND deleted = 0 ORDER BY created_at DESC, id")
     except Exception as error:
         raise CheckError("database", f"Cannot read the database: {type(error).__name__}") from error
+    finally:
+        is_querying.clear()
     newest = next((each.id for each in stored if not has_files(each.id)), None)
     if newest and newest not in os.environ.get("ACCEPTED_LOSSES", "").split(","):
         raise CheckError("empty", f"{root} is missing or incomplete", newest=newest)
@@ -52,8 +58,9 @@ def run_claim_checks(root: Path, check: Callable[[], None]) -> int:
         if not pending:
             pending.append(Future())
             threading.Thread(target=run_into, args=[*pending], daemon=True).start()
-        if wait(pending, TIMEOUT_SECONDS).not_done:
-            return CheckError("unreachable", f"{root} does not respond within {TIMEOUT_SECONDS} s")
+        while wait(pending, TIMEOUT_SECONDS).not_done:
+            if not is_querying.is_set():
+                return CheckError("unreachable", f"{root} does not respond within {TIMEOUT_SECONDS} s")
         try:
             pending.pop().result()
         except CheckError as error:

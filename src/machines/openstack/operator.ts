@@ -30,8 +30,8 @@ const annotations = {
    */
   acceptStorageChange: `${API_GROUP}/accept-storage-change`,
   /**
-   * On a Cinder: confirms that the files on a PersistentVolumeClaim are lost. The value lists the ID of the newest volume
-   * or backup of each such claim.
+   * On a Cinder or Nova: confirms that the files on a PersistentVolumeClaim are lost. The value lists the ID of the
+   * newest volume, backup or instance of each such claim.
    */
   acceptEmptyStorage: `${API_GROUP}/accept-empty-storage`,
   /**

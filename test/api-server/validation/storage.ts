@@ -5,6 +5,7 @@ import {
   celRuleMatching,
   enumFieldCases,
   invalidValueCase,
+  quantityFieldCases,
   stringFieldCases,
   unknownFieldCase,
   withInvalidCases,
@@ -179,6 +180,19 @@ export const novaStorageCases: Readonly<Record<string, FieldValidationCases>> = 
       rejectedByRule({ virtType: 'fake', rbd: {} }, "self.virtType != 'fake' || !has(self.rbd)"),
     ],
     valid: [{ description: 'disks in RBD', spec: { rbd: { ...user, pool: 'disks', snapshotPool: 'images' } } }],
+  },
+  storage: {
+    invalid: [
+      ...objectCases('storage', { size: '1Ti' }, [
+        ...required('size'),
+        ...quantityFieldCases('size', ['', 'large', '1023Mi'], { typical: '1Ti', boundary: '1Gi', valid: [] }).invalid,
+        ...strings('storageClassName', 253, ['', 'Fast']),
+      ]),
+      ...[{ virtType: 'fake' }, { rbd: {} }].map((spec) =>
+        rejectedByRule({ ...spec, storage: { size: '1Ti' } }, '!has(self.storage) ||'),
+      ),
+    ],
+    valid: [{ description: 'disks on a shared volume', spec: { storage: { size: '1Gi', storageClassName: 'nfs' } } }],
   },
 };
 

@@ -75,7 +75,8 @@ export type HostMount =
       readonly readOnly?: true;
       /** The path is a file instead of a directory. */
       readonly isFile?: true;
-      /** Enables bidirectional mount propagation. */ readonly shared?: true;
+      /** Propagates mounts in both directions, or only to the container. */
+      readonly shared?: true | 'fromHost';
     }
   | { readonly path: string; readonly empty: true }
   | { readonly path: string; readonly claim: string }
@@ -289,13 +290,14 @@ function toVolumeMount(mount: HostMount) {
     mountPath: mount.path,
     ...('readOnly' in mount || 'secret' in mount ? { readOnly: true } : {}),
     ...('file' in mount ? { subPath: mount.file } : {}),
-    ...('shared' in mount ? { mountPropagation: 'Bidirectional' } : {}),
+    ...('shared' in mount ? { mountPropagation: mount.shared === true ? 'Bidirectional' : 'HostToContainer' } : {}),
   };
 }
 
 /** Derives a volume name from a path: `/run/openvswitch` becomes `run-openvswitch`. */
-function volumeName({ path }: HostMount): string {
-  return path.slice(1).replaceAll(/[/.]/g, '-');
+function volumeName(mount: HostMount): string {
+  // The kubelet cannot mount one claim as two volumes of a Pod.
+  return 'claim' in mount ? mount.claim : mount.path.slice(1).replaceAll(/[/.]/g, '-');
 }
 
 function volumeFor(mount: HostMount): V1Volume {

@@ -12,7 +12,7 @@ const claim = {
   docsPage: 'configure/cinder.md',
 };
 
-/** Runbook entries for the checks of Ceph, S3 and Cinder's claims, and for changes of a storage location, by condition reason. */
+/** Runbook entries for the checks of Ceph, S3 and claims, and for changes of a storage location, by condition reason. */
 export const storageRunbook: Readonly<Record<string, RunbookEntry>> = {
   StoreInUse: {
     requiresUserAction: true,
@@ -92,36 +92,36 @@ export const storageRunbook: Readonly<Record<string, RunbookEntry>> = {
     ...claim,
     commands: ['kubectl describe pod -n $NS POD'],
     description:
-      "The file system of one of Cinder's claims does not respond, or the node cannot mount it. Check the disk, or the NFS server, the network path and the NFS client of the node. With a hard mount, the guests wait and continue when the server returns.",
+      'The file system of a claim of Cinder or Nova does not respond, or the node cannot mount it. Check the disk, or the NFS server, the network path and the NFS client of the node. With a hard mount, the guests wait and continue when the server returns.',
   },
   StorageStale: {
     ...claim,
     requiresUserAction: true,
     description:
-      'The NFS server rejects the file handles of a mounted export, because the export was removed or recreated. Restore the export with its files and its `fsid`. If the problem remains, delete the Pods that mount the claim, and hard-reboot the instances that use its volumes.',
+      'The NFS server rejects the file handles of a mounted export, because the export was removed or recreated. Restore the export with its files and its `fsid`. If the problem remains, delete the Pods that mount the claim, and hard-reboot the instances that use it.',
   },
   StorageFull: {
     ...claim,
     requiresUserAction: true,
     description:
-      "Other data has used up the reserve on the file system of one of Cinder's claims. Cinder creates no more volumes or backups there, but can still delete them. Free space on the file system, or enlarge it.",
+      'The file system of a claim is nearly full. Cinder creates no more volumes or backups there, but can still delete them. An instance pauses if its disk cannot grow. Free space on the file system, or enlarge it.',
   },
   StorageNotWritable: {
     ...claim,
     requiresUserAction: true,
     description:
-      'Cinder cannot write to its claim. Kubernetes does not change the owner of an NFS export or a `hostPath` volume. Make the UID 42407 the owner of its root directory, and export it read-write.',
+      'Cinder or Nova cannot write to its claim. Kubernetes does not change the owner of an NFS export or a `hostPath` volume. Make the UID in the condition message the owner of its root directory, and export it read-write.',
   },
   StorageEmpty: {
     ...claim,
     requiresUserAction: true,
     description:
-      "Cinder's database lists volumes or backups on a claim, but the claim lacks their directory. Usually a disk is not mounted, the export is wrong or the claim was replaced. Cinder does not use the claim until the files return, or until you confirm their loss with the command in the condition message.",
+      'The database lists volumes, backups or instances on a claim, but the claim lacks their files. Usually a disk is not mounted, the export is wrong or the claim was replaced. The service does not use the claim until the files return, or until you confirm their loss with the command in the condition message.',
   },
   StorageSettingsChanged: {
     requiresUserAction: true,
     description:
-      'The spec requests another StorageClass or access mode for an existing claim of Cinder. Revert the spec. To move the volumes, add a second backend. If the claim has no data yet, delete it.',
+      "The spec requests another StorageClass or access mode for an existing claim of Cinder or Nova. Revert the spec. To move Cinder's volumes, add a second backend. If the claim has no data yet, delete it.",
     commands: ['kubectl get pvc -n $NS', editSpecCommand],
     docsPage: claim.docsPage,
   },

@@ -40,20 +40,19 @@ const mountTimeoutMs = 180_000;
 const emptyResult = defineResult({ newest: z.guid().optional().catch(undefined) });
 
 /** Declares the PVC while `findStorage` returns its settings. An existing PVC is kept afterwards. */
-export function optionalClaim<Spec>(id: string, findStorage: (spec: Spec) => StorageSpec | undefined): ManagedResource<Spec> {
+export function optionalClaim<Spec>(
+  id: string,
+  findStorage: (spec: Spec) => StorageSpec | undefined,
+): ManagedResource<Spec> {
   const storage = (spec: Spec) => findStorage(spec) ?? { size: 0 };
-  const claim = withPrecondition(
-    deploymentVolume<Spec>({ id, component: id, storage }),
-    'claim-settings',
-    (scope) => {
-      const live = getBySuffix(scope, Builtin.PersistentVolumeClaim, id)?.spec;
-      const { accessMode = 'ReadWriteOnce', storageClassName = live?.storageClassName } = storage(scope.cr.spec);
-      if (!live || (live.accessModes?.includes(accessMode) && live.storageClassName === storageClassName))
-        return undefined;
-      const message = `PersistentVolumeClaim/${managedResourceName(scope, id)} has another StorageClass or access mode than the spec, and Kubernetes cannot change them. Revert the spec, or save its files and delete the claim`;
-      return { reason: 'StorageSettingsChanged', message, stalled: true };
-    },
-  );
+  const claim = withPrecondition(deploymentVolume<Spec>({ id, component: id, storage }), 'claim-settings', (scope) => {
+    const live = getBySuffix(scope, Builtin.PersistentVolumeClaim, id)?.spec;
+    const { accessMode = 'ReadWriteOnce', storageClassName = live?.storageClassName } = storage(scope.cr.spec);
+    if (!live || (live.accessModes?.includes(accessMode) && live.storageClassName === storageClassName))
+      return undefined;
+    const message = `PersistentVolumeClaim/${managedResourceName(scope, id)} has another StorageClass or access mode than the spec, and Kubernetes cannot change them. Revert the spec, or save its files and delete the claim`;
+    return { reason: 'StorageSettingsChanged', message, stalled: true };
+  });
   return optionalResource(claim, ({ cr }) => (findStorage(cr.spec) ? undefined : 'The spec does not use this claim'));
 }
 

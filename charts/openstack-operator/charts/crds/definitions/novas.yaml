@@ -931,7 +931,7 @@ spec:
                     - fsid
                     - monitors
                 rbd:
-                  description: If set, Nova stores the disks of instances in Ceph, as copy-on-write clones of raw images. Requires spec.ceph. If omitted, the disks are stored on the compute nodes. Volumes do not need this field.
+                  description: If set, Nova stores the disks of instances in Ceph, as copy-on-write clones of raw images. Requires spec.ceph. Without rbd and storage, the disks are stored on the compute nodes. Volumes do not need this field.
                   type: object
                   properties:
                     pool:
@@ -971,6 +971,27 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
                           message: pool must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as volumes
+                storage:
+                  description: If set, Nova stores the disks of instances on a ReadWriteMany volume, such as an NFS export, that all compute nodes share. Cannot be combined with rbd.
+                  type: object
+                  properties:
+                    size:
+                      x-kubernetes-validations:
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0)))"
+                          message: size must be at least 1Gi. Include a unit, such as 10Gi, because a plain number means bytes
+                      description: Minimum size of the volume. An existing volume never shrinks.
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
+                    storageClassName:
+                      description: Name of a StorageClass with ReadWriteMany volumes. Defaults to the cluster's default StorageClass.
+                      type: string
+                      maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                  required:
+                    - size
                 nodeGroups:
                   description: Settings for groups of compute nodes. Must not be set if virtType is fake.
                   maxItems: 32
@@ -1414,6 +1435,8 @@ spec:
                   message: ceph and rbd must be set together. ceph identifies the cluster, and rbd selects the pool and the user
                 - rule: self.virtType != 'fake' || !has(self.rbd)
                   message: rbd must not be set when virtType is fake, because simulated instances have no disks
+                - rule: "!has(self.storage) || (self.virtType != 'fake' && !has(self.rbd))"
+                  message: storage must not be set together with rbd, or when virtType is fake
                 - rule: "!has(self.image) || !self.image.matches('(^|/)nova-api(:[^/@]*)?@')"
                   message: image must use a tag instead of a digest, because the operator reuses the tag of the nova-api image to pull the other images of this service. To use digests, set spec.imagePins instead
             status:

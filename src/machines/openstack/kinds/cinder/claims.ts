@@ -9,7 +9,12 @@ import { isSharedStorage, type StorageSpec } from '../../../resources/data/volum
 import { resourcePerName, wrapWithInstances } from '../../../resources/for-each.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { storeOwnerEnv } from '../../clients/store-owner.ts';
-import { claimCheckContainer, optionalClaim, withClaimDiagnosis, type CheckedClaim } from '../../service/claim-check.ts';
+import {
+  claimCheckContainer,
+  optionalClaim,
+  withClaimDiagnosis,
+  type CheckedClaim,
+} from '../../service/claim-check.ts';
 import { backendClaimId, cinderUid, backupClaimId, type ClaimStatus } from './client.ts';
 import { backendSection, cinderConfigPath, cinderHost, claimsDirectory } from './config.ts';
 import type { CinderSpec } from './spec.ts';
@@ -25,14 +30,25 @@ interface Claim extends CheckedClaim {
   readonly workload: string;
 }
 
-const claimCheck = { script: pythonProgram(import.meta.url, 'scripts/check_claim.py'), uid: cinderUid, config: cinderConfigPath };
+const claimCheck = {
+  script: pythonProgram(import.meta.url, 'scripts/check_claim.py'),
+  uid: cinderUid,
+  config: cinderConfigPath,
+};
 
 export function listBackendClaims({ backends }: CinderSpec): Claim[] {
   return backends.flatMap((backend) => {
     const [{ name, storage }, section] = [backend, backendSection(backend)];
     const objects = `SELECT id FROM volumes WHERE host LIKE '${cinderHost}@${section}#%' AND provider_location IS NOT NULL`;
     return storage
-      ? { ...claimCheck, id: backendClaimId(name), storage, workload: `volume-${section}`, contents: 'volumes', objects }
+      ? {
+          ...claimCheck,
+          id: backendClaimId(name),
+          storage,
+          workload: `volume-${section}`,
+          contents: 'volumes',
+          objects,
+        }
       : [];
   });
 }

@@ -15,6 +15,7 @@ import type { ResourceObservation } from '../../../engine/managed-resource.ts';
 import type { SecretTemplate } from '../../../engine/secret-template.ts';
 import { nova } from './index.ts';
 import { prepareNodeScript } from './libvirt.ts';
+import { verifySharedDisksScript } from './shared-disks.ts';
 
 function observeResource(
   id: string,
@@ -282,4 +283,44 @@ describe('a node that gets the compute label', () => {
       expect(prepare(files)).toMatchObject({ status: 0, hasId: false, marker: 'a/nova\n' });
     },
   );
+});
+
+describe('instance disks on a shared volume', () => {
+  it.each(['libvirt', 'compute-node'])('are checked, and then mounted in each container of the %s Pod', (id) => {
+    const { containers, initContainers = [], volumes = [] } = renderPodSpec({ storage: { size: '1Ti' } }, id);
+    const name = 'a-instances';
+    expect(volumes.filter((each) => each.persistentVolumeClaim)).toEqual([
+      { name, persistentVolumeClaim: { claimName: name } },
+    ]);
+    expect(initContainers.map((each) => each.name)).toContain('shared-disks');
+    for (const { volumeMounts = [] } of containers) {
+      expect(volumeMounts).toContainEqual({ name, mountPath: '/var/lib/nova/instances' });
+      expect(volumeMounts.map(({ mountPropagation }) => mountPropagation)).not.toContain('Bidirectional');
+    }
+  });
+
+  const safe = 'rw,vers=4.2,hard,proto=tcp,lookupcache=none,local_lock=none';
+
+  it.each([
+    { options: safe, refusal: '' },
+    { type: 'ceph', options: 'rw', refusal: '' },
+    { options: safe.replace('hard', 'soft'), refusal: 'option hard' },
+    { options: safe.replace('local_lock=none', 'local_lock=all'), refusal: 'option local_lock=none' },
+    { options: safe.replace('lookupcache=none', 'lookupcache=pos'), refusal: 'option lookupcache=none' },
+    { options: safe, owner: 'other', refusal: '.openstack-owner' },
+    { options: safe, owner: null, refusal: '.openstack-owner' },
+    { options: safe, local: '7d2c4a0e-5a3b-4f7e-9a51-0d0f3c1b2a44', refusal: 'would hide' },
+  ])('are refused by a node only if that is unsafe: %o', (row) => {
+    const { type = 'nfs4', options, owner = 'own', local = '_base', refusal } = row;
+    const node = new ShellScriptRunner({});
+    onTestFinished(() => node.dispose());
+    for (const path of ['shared', `nova/instances/${local}`]) mkdirSync(node.path(path), { recursive: true });
+    if (owner !== null) node.write('shared/.openstack-owner', owner);
+    node.write('mounts', 'other:/ /other nfs4 soft 0 0', `server:/ ${node.path('shared')} ${type} ${options} 0 0`);
+    const paths = { '/mnt/instances': 'shared', '/var/lib/nova': 'nova', '/proc/mounts': 'mounts' };
+    expect(node.run(verifySharedDisksScript, paths, { INSTALLATION: 'own' })).toEqual({
+      status: refusal === '' ? 0 : 1,
+      stdout: expect.stringContaining(refusal) as string,
+    });
+  });
 });

@@ -16,6 +16,7 @@ import { computeNodeSelector, hypervisorInitContainers, hypervisorMounts, sshCli
 import { libvirtId } from './migration-credentials.ts';
 import { migrationAddressWrapper } from './migration-network.ts';
 import { computeConfigKey, type ComputeGroupsSpec } from './node-groups.ts';
+import { withSharedDisks } from './shared-disks.ts';
 import { novaCeph, type StorageSpec } from './storage.ts';
 import { vendorDataConfig, type VendorDataSpec } from './vendor-data.ts';
 import { withRestartByRestore } from '../../restore-state.ts';
@@ -128,7 +129,7 @@ function novaComputeContainer(
     },
     scheduling: nodeGroup,
     privileged: true,
-    mounts: [...hypervisorMounts, ...computePolicyMounts(scope), ...(trust?.mounts ?? [])],
+    mounts: [...withSharedDisks(scope, hypervisorMounts), ...computePolicyMounts(scope), ...(trust?.mounts ?? [])],
     ...(port === undefined
       ? {}
       : {

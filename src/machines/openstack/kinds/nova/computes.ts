@@ -27,7 +27,7 @@ import { withFakeChassisSidecar } from './fake-chassis.ts';
 import { libvirtDaemonSet } from './libvirt.ts';
 import { shutdownEnv } from './shutdown.ts';
 import type { NovaSpec } from './spec.ts';
-import { novaUid } from './storage.ts';
+import { novaUid, sharedDisks } from './storage.ts';
 import { observeResource } from '../../../engine/gate.ts';
 import { withVariant } from '../../../resources/refinement.ts';
 import { sitePatchEnv } from '../../patches/load.ts';
@@ -68,10 +68,9 @@ const fakeComputeStatefulSet = statefulSetResource<NovaSpec>({
 });
 const fakeComputes = withRestartByRestore(fakeComputeStatefulSet);
 
-const libvirtComputes: ManagedResource<NovaSpec> = computeNodeDaemonSet<NovaSpec>({
-  files: renderNovaNodeFiles,
-  ports: messagingProbePorts,
-});
+const libvirtComputes: ManagedResource<NovaSpec> = sharedDisks.hold(
+  computeNodeDaemonSet<NovaSpec>({ files: renderNovaNodeFiles, ports: messagingProbePorts }),
+);
 
 /** Returns the compute workload that `spec.virtType` selects: either the fake-driver Pods or the libvirt DaemonSet. */
 export const selectComputes = (scope: RenderContext<NovaSpec>) =>
@@ -86,7 +85,9 @@ export const computeWorkloads = [
   ),
 ];
 
-export const libvirt = optionalResource(libvirtDaemonSet<NovaSpec>(), (scope) => skipForOtherDriver(scope, false));
+export const libvirt = optionalResource(sharedDisks.hold(libvirtDaemonSet<NovaSpec>()), (scope) =>
+  skipForOtherDriver(scope, false),
+);
 export const volumeMounts = claimMounts<NovaSpec>();
 export const nodeRollout = defineNodeRollout([libvirt, libvirtComputes, volumeMounts]);
 

@@ -42,7 +42,7 @@ import { novaRestrictedOptions } from './restricted-options.ts';
 import { directSnapshotsConditions } from './snapshots.ts';
 import { novaFields, novaStatusFields, cellNameField, novaValidationRules } from './spec.ts';
 import { novaSteps } from './steps.ts';
-import { novaCeph, novaUid } from './storage.ts';
+import { novaCeph, novaUid, sharedDisks } from './storage.ts';
 import { checkPreviousUpgradeFinished, hasRunLaterRelease, novaUpgradeOrder } from './upgrade.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
 import { getCellUuid } from './host-jobs.ts';
@@ -113,7 +113,7 @@ export const nova = defineOpenStackService({
       {
         rpcServers: rpcServerIds,
         frontends: frontendIds,
-        computes: [libvirt, ...computeWorkloads].map(({ id }) => id),
+        computes: [sharedDisks.check, libvirt, ...computeWorkloads].map(({ id }) => id),
       },
       novaImage,
       isDeployed,

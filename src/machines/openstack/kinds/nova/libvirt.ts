@@ -28,6 +28,7 @@ import { libvirtId, migrationSecretMounts, migrationSecretsDirectory } from './m
 import { migrationAddressContainer, migrationMount } from './migration-network.ts';
 import { libvirtSecretsId } from '../../ceph/instance-users.ts';
 import { rbdDiskOptions, type StorageSpec } from './storage.ts';
+import { novaStatePath, sharedDisksInitContainers, withSharedDisks } from './shared-disks.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { architectureOfImage } from '../../pods/image-tags.ts';
 import { desiredArchitecture } from '../../../engine/architecture.ts';
@@ -35,6 +36,7 @@ import { desiredArchitecture } from '../../../engine/architecture.ts';
 /** The fields of the Nova spec that the libvirt Pod depends on. */
 export interface LibvirtSpec extends ImageSpec {
   readonly virtType: string;
+  readonly storage?: object | undefined;
   readonly nodePriorityClassName?: string | undefined;
   readonly tolerations?: readonly object[] | undefined;
 }
@@ -42,9 +44,6 @@ export interface LibvirtSpec extends ImageSpec {
 const sshPort = 8022;
 
 const credentials = `${migrationMount.path}/current`;
-
-/** The host directory that holds the compute node's UUID, the instance disks and the mounted volumes of instances. */
-const novaStatePath = '/var/lib/nova';
 
 /**
  * Host directories that libvirt and nova-compute share. Instances outlive the Pods, so their state is stored on the
@@ -78,7 +77,7 @@ export function libvirtDaemonSet<Spec extends LibvirtSpec>(): ManagedResource<Sp
         kollaPodSpec(scope, {
           nodeSelector: computeNodeSelector(scope),
           hostNamespaces: 'all',
-          initContainers: [prepareNodeContainer(scope)],
+          initContainers: nodeCheckContainers(scope),
           containers: [libvirtContainer(scope), migrationServerContainer(scope)],
         }),
     }),
@@ -171,8 +170,8 @@ const migrationCommandFile: KollaFile = {
 const migrationServerScript = pythonProgram(import.meta.url, 'scripts/migration_server.py');
 
 /**
- * Returns the init containers of the nova-compute Pod. The first marks the node as belonging to this Nova deployment.
- * The second waits for libvirt and Open vSwitch. The third selects the address for migrations.
+ * Returns the init containers of the nova-compute Pod. They check the node, wait for libvirt and Open vSwitch, and
+ * select the address for migrations.
  */
 export function hypervisorInitContainers(
   scope: RenderContext<LibvirtSpec>,
@@ -181,10 +180,15 @@ export function hypervisorInitContainers(
   const prepare = prepareNodeContainer(scope);
   const mounts = [...prepare.mounts, openVSwitchRunMount];
   return [
-    prepare,
+    ...nodeCheckContainers(scope),
     { name: 'wait-for-hypervisor', image: prepare.image, script: waitForHypervisorScript, mounts },
     migrationAddressContainer(prepare.image, migrationCIDR),
   ];
+}
+
+function nodeCheckContainers(scope: RenderContext<LibvirtSpec>): KollaInitContainer[] {
+  const prepare = prepareNodeContainer(scope);
+  return [prepare, ...sharedDisksInitContainers(scope, prepare.image)];
 }
 
 function prepareNodeContainer(scope: RenderContext<LibvirtSpec>): KollaInitContainer {
@@ -213,7 +217,7 @@ function libvirtContainer(scope: RenderContext<LibvirtSpec>): KollaContainer {
     env: nodeAddressEnv,
     privileged: true,
     mounts: [
-      ...hypervisorMounts,
+      ...withSharedDisks(scope, hypervisorMounts),
       { path: '/sys/fs/cgroup' },
       { path: '/etc/libvirt/qemu', source: '/var/lib/libvirt/definitions' },
       // The passphrases of encrypted volumes must outlive the Pod, but must not reach the node's disk.
@@ -234,7 +238,7 @@ function migrationServerContainer(scope: RenderContext<LibvirtSpec>): KollaConta
     env: { ...nodeAddressEnv, SECRETS_DIRECTORY: migrationSecretsDirectory, OUTPUT_DIRECTORY: migrationMount.path },
     // sshd needs these for each login. containerd grants them by default, but CRI-O does not.
     capabilities: ['AUDIT_WRITE', 'SYS_CHROOT'],
-    mounts: [...migrationSecretMounts(scope), migrationMount, { path: novaStatePath }],
+    mounts: withSharedDisks(scope, [...migrationSecretMounts(scope), migrationMount, { path: novaStatePath }]),
     requests: minimalResourceRequests,
   };
 }

@@ -25,7 +25,7 @@ import { nodeMaintenanceResources } from './maintenance.ts';
 import { withManageCommand, novaImage } from './manage.ts';
 import { availabilityZonesJob } from './node-groups.ts';
 import type { NovaSpec } from './spec.ts';
-import { novaCeph, novaUid } from './storage.ts';
+import { novaCeph, novaUid, sharedDisks } from './storage.ts';
 import { computeVersionCheckJob, onlineDataMigrationResources, withReleaseRecorded } from './upgrade.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
 
@@ -90,6 +90,8 @@ export const novaSteps: NonNullable<ServiceOptions<NovaSpec>['steps']> = (
           ports: { none: 8888 },
           headless: true,
         }),
+        sharedDisks.claim,
+        sharedDisks.check,
         libvirt,
         ...computeWorkloads,
         fakeComputeStorage,

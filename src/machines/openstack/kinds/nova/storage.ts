@@ -1,4 +1,4 @@
-/** Nova's use of Ceph and Cinder: instance disks in RBD, and volumes. */
+/** Nova's use of external storage: instance disks in RBD or on a shared volume, and Cinder's volumes. */
 
 import * as z from 'zod';
 import type { CelValidationRule } from '../../../engine/kind.ts';
@@ -6,14 +6,16 @@ import type { RenderContext } from '../../../engine/render-context.ts';
 import { dependencyApiRef } from '../../clients/api.ts';
 import { cephConfigPath, defineCephClient } from '../../ceph/client.ts';
 import { cephClusterField, cephPoolField, cephUserFields, cephWithRbdRule } from '../../ceph/spec.ts';
-import { rbdLocation } from '../../ceph/storage-change.ts';
+import { rbdLocation, type StorageLocations } from '../../ceph/storage-change.ts';
 import { getKeystoneRegion } from '../../clients/identity.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
 import type { ImageSpec } from '../../upgrade/releases.ts';
 import { dependencyRefField } from '../../config/spec-fields.ts';
 import { apiCallTimeoutOptions } from '../../clients/timeouts.ts';
+import { objectNameField, sizeField } from '../../../resources/field-validation.ts';
 import type { PodScheduling } from '../../../resources/pods/pod-spec.ts';
 import { cinderApiUrl } from '../cinder/client.ts';
+import { defineSharedDisks } from './disks-check.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 
 export const novaUid = 42436;
@@ -36,7 +38,18 @@ export const storageFields = {
     })
     .optional()
     .describe(
-      'If set, Nova stores the disks of instances in Ceph, as copy-on-write clones of raw images. Requires spec.ceph. If omitted, the disks are stored on the compute nodes. Volumes do not need this field.',
+      'If set, Nova stores the disks of instances in Ceph, as copy-on-write clones of raw images. Requires spec.ceph. Without rbd and storage, the disks are stored on the compute nodes. Volumes do not need this field.',
+    ),
+  storage: z
+    .strictObject({
+      size: sizeField({ min: '1Gi' }).describe('Minimum size of the volume. An existing volume never shrinks.'),
+      storageClassName: objectNameField('a StorageClass')
+        .optional()
+        .describe("Name of a StorageClass with ReadWriteMany volumes. Defaults to the cluster's default StorageClass."),
+    })
+    .optional()
+    .describe(
+      'If set, Nova stores the disks of instances on a ReadWriteMany volume, such as an NFS export, that all compute nodes share. Cannot be combined with rbd.',
     ),
 };
 
@@ -46,6 +59,10 @@ export const storageRules: readonly CelValidationRule[] = [
     rule: "self.virtType != 'fake' || !has(self.rbd)",
     message: 'rbd must not be set when virtType is fake, because simulated instances have no disks',
   },
+  {
+    rule: "!has(self.storage) || (self.virtType != 'fake' && !has(self.rbd))",
+    message: 'storage must not be set together with rbd, or when virtType is fake',
+  },
 ];
 
 /** The fields of the Nova spec that its storage depends on. */
@@ -53,17 +70,22 @@ export interface StorageSpec extends z.output<z.ZodObject<typeof storageFields>>
   readonly virtType: string;
 }
 
+const locations: StorageLocations<StorageSpec> = {
+  contents: 'instance disks',
+  initial: 'local',
+  list: ({ ceph, rbd, storage }) => [ceph && rbd ? rbdLocation(ceph.fsid, rbd.pool) : storage ? 'pvc' : 'local'],
+};
+
+export const sharedDisks = defineSharedDisks(novaUid, locations);
+
 export const novaCeph = defineCephClient<StorageSpec>({
   users: { rbd: ({ rbd }) => rbd && { ...rbd, pools: [rbd.pool, rbd.snapshotPool ?? []].flat() } },
   // This value must never change, because the domain XML of existing instances refers to it.
   firstSecretUuid: () => '0c3f7a52-6d1e-4b8a-9f24-5e7b1d90c6a3',
   image: (scope) => relatedServiceImage(scope, 'nova-api', 'nova-compute'),
   uid: novaUid,
-  locations: {
-    contents: 'instance disks',
-    initial: 'local',
-    list: ({ ceph, rbd }) => [ceph && rbd ? rbdLocation(ceph.fsid, rbd.pool) : 'local'],
-  },
+  locations,
+  otherChecks: [sharedDisks],
 });
 
 /** Returns the options for the section `[libvirt]` that store instance disks in Ceph. */
