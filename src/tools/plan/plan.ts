@@ -47,6 +47,7 @@ export async function createPlan(
     const earlierHolds = listHolds(simulation);
     const earlierGenerations = listGenerations(simulation);
     const earlierReleases = listReleases(simulation);
+    const earlierOutdated = listConditionMessages(simulation, outdatedReasons);
     const listStartedUpgrades = watchWaitingUpgrades(simulation);
     const { applied, warnings } = target
       ? await applyDryRunResults(simulation, changes, target)
@@ -81,7 +82,12 @@ export async function createPlan(
       ...effects,
       security: listNewRisks(simulation, applied),
       assumptions: [...simulation.assumptions.used],
-      warnings: [...warnings, ...simulation.warnings, ...listSpecWarnings(simulation)],
+      warnings: [
+        ...warnings,
+        ...simulation.warnings,
+        ...listConditionMessages(simulation, specWarningReasons),
+        ...listConditionMessages(simulation, outdatedReasons).difference(earlierOutdated),
+      ],
     };
     for (const { object, action } of plan.changes)
       if (action === 'delete' && holds.some(({ owners }) => owners.includes(object)))
@@ -229,19 +235,18 @@ function describeOmitted({ kinds, copy }: Simulation, changes: readonly Change[]
     .map((name) => `The manifests omit ${name}. If Flux, Argo CD or Helm prunes it, plan that with --delete.`);
 }
 
-function listSpecWarnings({ kinds, world }: Simulation): Set<string> {
+function listConditionMessages({ kinds, world }: Simulation, reasons: ReadonlySet<string>): Set<string> {
   const conditions = kinds
     .flatMap(({ type }) => world.api.store.list(type))
     .flatMap((cr) => readStoredStatus(cr)?.conditions ?? []);
-  return new Set(conditions.flatMap(({ reason, message }) => (specWarningReasons.has(reason) ? message : [])));
+  return new Set(conditions.flatMap(({ reason, message }) => (reasons.has(reason) ? message : [])));
 }
 
 /** The condition reasons of warnings that follow from the spec alone, so that a plan can predict them. */
-const specWarningReasons: ReadonlySet<string> = new Set([
-  'InfrastructureOutdated',
-  'InsecureOptions',
-  'SnapshotsSuspendInstances',
-]);
+const specWarningReasons: ReadonlySet<string> = new Set(['InsecureOptions', 'SnapshotsSuspendInstances']);
+
+/** A plan warns about the servers that keep an older version only if the change leaves them behind. */
+const outdatedReasons: ReadonlySet<string> = new Set(['InfrastructureOutdated']);
 
 function hasUnavailableApi({ kinds, world }: Simulation): boolean {
   const services = kinds.flatMap(({ type, plan }) => (plan.api ? world.api.store.list(type) : []));
