@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: deps.sh [cluster|node|images|browser|python|programs|release|ceph|radosgw|buildah|capture|dns|firewall|physical-network|ldap|identity|vm|go]...
+# Usage: deps.sh [cluster|node|images|browser|python|programs|release|ceph|radosgw|buildah|capture|dns|firewall|physical-network|ldap|identity|volumes|vm|go]...
 # Installs the missing Debian packages for the given targets. Defaults to cluster.
 . "$(dirname "$0")/env.sh"
 
@@ -10,6 +10,7 @@ list_packages() {
     node) echo openssl curl jq iproute2 runc containerd containernetworking-plugins iptables ipset conntrack;;
     images) echo mmdebstrap debian-archive-keyring gcc libc6-dev python3 jq util-linux curl unzip zstd;;
     ceph) echo ceph-mon ceph-mgr ceph-osd ceph-mds ceph-common python3-cephfs python3-rados python3-rbd qemu-utils qemu-block-extra jq;;
+    volumes) echo qemu-utils util-linux;;
     radosgw) echo radosgw;;
     buildah) echo buildah;;
     capture) echo tcpdump;;

@@ -292,6 +292,7 @@ def refuse_archive(path: str) -> NoReturn:
     raise exception.Invalid("Cinder does not unpack VHD archives, because their size is unknown")
 
 
-nfs.NfsDriver = ClaimDriver
+# The methods of NfsDriver refer to their class by its name, so that name cannot be rebound.
+nfs.NfsDriver.__new__ = lambda *_, **__: object.__new__(ClaimDriver)
 image_utils.fetch = fetch
 image_utils.replace_xenserver_image_with_coalesced_vhd = refuse_archive

@@ -1,4 +1,4 @@
-"""Confines the backups to the claim $CLAIM or to the configured bucket, and lets cinder-backup read volumes on claims."""
+"""Confines the backups to their claim or to the configured bucket, and lets cinder-backup read volumes on claims."""
 
 import io
 import os
@@ -9,6 +9,8 @@ from cinder.backup.drivers import posix
 
 import claim_files  # noqa: F401
 from claim_store import Store, StoreError
+
+CLAIM = "backups"
 
 delete_files = posix.PosixBackupDriver.delete_backup
 choose_directory = posix.PosixBackupDriver.update_container_name
@@ -25,7 +27,7 @@ class ObjectWriter(io.BytesIO):
         global used_bytes
         if error_type is not None:
             return
-        store, content = Store(os.environ["CLAIM"]), self.getbuffer()
+        store, content = Store(CLAIM), self.getvalue()
         if used_bytes is None:
             used_bytes = sum(path.stat().st_size for path in store.data.rglob("*") if path.is_file())
         available, reserve = store.measure_file_system()
@@ -42,14 +44,14 @@ def update_container_name(self: Any, backup: Any, container: Optional[str]) -> s
     """A user can request any path as the container."""
     global used_bytes
     used_bytes = None
-    Store(os.environ["CLAIM"]).require_claimed()
+    Store(CLAIM).require_claimed()
     return str(choose_directory(self, backup, None))
 
 
 def delete_backup(self: Any, backup: Any) -> None:
     """Cinder deletes the record of a backup whose files it cannot list."""
     global used_bytes
-    Store(os.environ["CLAIM"]).require_claimed()
+    Store(CLAIM).require_claimed()
     delete_files(self, backup)
     used_bytes = None
 

@@ -79,6 +79,6 @@ def volume_snapshot_delete(self: Any, context: Any, instance: Any, *args: Any, *
 
 no_guests = types.SimpleNamespace(list_guests=lambda **_: [])
 mount._HostMountState.__init__ = lambda self, host, generation: load_mounts(self, no_guests, generation)
-nfs.LibvirtNFSVolumeDriver = ClaimVolumeDriver
+driver.VOLUME_DRIVERS["nfs"] = f"{__name__}.ClaimVolumeDriver"
 driver.LibvirtDriver._volume_snapshot_create = volume_snapshot_create
 driver.LibvirtDriver._volume_snapshot_delete = volume_snapshot_delete
