@@ -112,6 +112,17 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     value: newValue,
     description: 'Runs the [audit](../operate/after-restore.md) of the service. `kubectl openstack audit` sets it.',
   },
+  evacuate: {
+    on: 'Nova',
+    value: 'Set by `kubectl openstack evacuate`',
+    description: 'Confirms that a compute node is powered off, and [evacuates](../operate/recover-instances.md) it.',
+  },
+  storageAddresses: {
+    on: 'Node',
+    value: 'Up to four IP addresses, separated by commas',
+    description:
+      'The addresses of a compute node in a [storage network](../operate/recover-instances.md#prepare-the-cloud).',
+  },
   repair: {
     on: 'Services and OpenStackInventory',
     value: newValue,

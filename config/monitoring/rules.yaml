@@ -103,6 +103,15 @@ groups:
           summary: Node {{ $labels.node }} of the cloud in {{ $labels.namespace }} is unreachable
           description: Kubernetes has lost contact with a node of the cloud. The instances on that node may be down. If a capability is lost with it, OpenStackUnavailable or OpenStackGatewayUnavailable fires instead.
           runbook_url: docs/troubleshooting/alerts.md#openstacknodeunreachable
+      - alert: OpenStackInstancesNotRecovered
+        expr: max by (kind, namespace, name) (openstack_operator_resource_problem{job="openstack-operator/openstack-operator", reason=~"RecoveryUnconfirmed|RecoveryBlocked"})
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The recovery of a failed compute node of {{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} needs attention
+          description: A compute node is out of service, and some of its instances are still down. They wait for a confirmation, or no other node can start them. The alert also fires if a repaired node cannot return to service.
+          runbook_url: docs/troubleshooting/alerts.md#openstackinstancesnotrecovered
       - alert: OpenStackMonitorDown
         expr: max by (kind, namespace, name) (openstack_operator_resource_problem{job="openstack-operator/openstack-operator", reason="MonitorNotReporting"})
         for: 15m
@@ -134,6 +143,15 @@ groups:
           summary: Instances use {{ $value | humanizePercentage }} of the {{ $labels.resource }} capacity of the cloud {{ $labels.control_plane }} in {{ $labels.namespace }}
           description: Placement has allocated more than 90% of the vCPUs, the memory or the disk space. New instances may fail to start.
           runbook_url: docs/troubleshooting/alerts.md#openstackcapacitylow
+      - alert: OpenStackNoSpareNode
+        expr: (max by (namespace, control_plane, resource) (openstack_spare_capacity) and on (namespace) max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"ChecksPassing"})) < 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: If the largest compute node of the cloud {{ $labels.control_plane }} in {{ $labels.namespace }} fails, the others lack {{ $labels.resource }} for its instances
+          description: The instances use more vCPUs or memory than the enabled compute nodes have without the largest one. A recovery or a drain of that node would leave instances behind. The alert does not apply to a cloud with one compute node.
+          runbook_url: docs/troubleshooting/alerts.md#openstacknosparenode
       - alert: OpenStackVolumePoolFillingUp
         expr: |-
           (max by (namespace, control_plane, pool) (openstack_volume_pool_free_bytes) and on (namespace) max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"ChecksPassing"}))

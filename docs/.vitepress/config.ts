@@ -152,6 +152,7 @@ export default defineConfig({
           page('Restore etcd from a snapshot', '/operate/restore-etcd'),
           page('Migrate and resize instances', '/operate/migrate-instances'),
           page('Node maintenance', '/operate/node-maintenance'),
+          page('Recover instances', '/operate/recover-instances'),
           page('Monitoring and alerts', '/operate/monitoring'),
           page('The monitor and its metrics', '/operate/monitor'),
           page('Test a cloud with Tempest', '/operate/tempest'),

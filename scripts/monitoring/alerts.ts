@@ -164,7 +164,20 @@ const alerts: readonly AlertDefinition[] = [
       'Kubernetes has lost contact with a node of the cloud. The instances on that node may be down. If a capability is lost with it, OpenStackUnavailable or OpenStackGatewayUnavailable fires instead.',
     steps: [
       'Run `kubectl describe node NODE`, and check the power, the network and the kubelet of the node.',
-      'If you cannot restore the node, [evacuate its instances](../operate/node-maintenance.md#evacuate-a-failed-or-unreachable-node).',
+      'If you cannot restore the node, power it off and [recover its instances](../operate/recover-instances.md).',
+    ],
+  },
+  {
+    name: 'OpenStackInstancesNotRecovered',
+    severity: 'critical',
+    expr: problem('reason=~"RecoveryUnconfirmed|RecoveryBlocked"'),
+    for: '2m',
+    summary: `The recovery of a failed compute node of ${resource} needs attention`,
+    meaning:
+      'A compute node is out of service, and some of its instances are still down. They wait for a confirmation, or no other node can start them. The alert also fires if a repaired node cannot return to service.',
+    steps: [
+      findCause,
+      'Follow [Recover the remaining instances](../operate/recover-instances.md#recover-the-remaining-instances).',
     ],
   },
   {
@@ -201,6 +214,16 @@ const alerts: readonly AlertDefinition[] = [
     summary: `Instances use {{ $value | humanizePercentage }} of the {{ $labels.resource }} capacity of ${cloud}`,
     meaning:
       'Placement has allocated more than 90% of the vCPUs, the memory or the disk space. New instances may fail to start.',
+    steps: ['[Add compute nodes](../configure/nodes.md), or delete unused instances.'],
+  },
+  {
+    name: 'OpenStackNoSpareNode',
+    severity: 'warning',
+    expr: `${ofMonitor('spare_capacity', 'resource')} < 0`,
+    for: '1h',
+    summary: `If the largest compute node of ${cloud} fails, the others lack {{ $labels.resource }} for its instances`,
+    meaning:
+      'The instances use more vCPUs or memory than the enabled compute nodes have without the largest one. A recovery or a drain of that node would leave instances behind. The alert does not apply to a cloud with one compute node.',
     steps: ['[Add compute nodes](../configure/nodes.md), or delete unused instances.'],
   },
   {

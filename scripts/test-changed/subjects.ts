@@ -22,7 +22,7 @@ export const subjects: readonly (readonly [sources: string, ...tests: string[]])
 
   // The tools
   ['src/{tools/cli/**,entry/plugin*.ts}', 'kubectl/*', 'compatibility/tutorials'],
-  ['src/tools/cli/commands/{verify,evacuate}/**', 'e2e/verify/verify'],
+  ['src/tools/cli/commands/verify/**', 'e2e/verify/verify'],
   ['src/tools/{diagnosis,diagram,markup,playground,web}/**', 'web-ui/*'],
   ['src/tools/diagnosis/**', 'diagnostics/*', 'api-server/outage-reporting'],
   ['src/tools/plan/**', 'api-server/plan*'],
@@ -36,6 +36,7 @@ export const subjects: readonly (readonly [sources: string, ...tests: string[]])
   ['src/**/*.py', 'programs/modules'],
   ['src/pods/**', 'programs/{catalog,identity,paging,patched-services,runtime-patches,verify}', 'ceph-check/*'],
   [`${os}/backup/**`, 'e2e/{day2/backup,operations/operations,storage/restore}'],
+  [`${os}/kinds/nova/recovery/**`, 'ceph-check/lockout'],
   [`${os}/ceph/**`, 'ceph-check/*', 'e2e/{install/running-instance,storage/control-plane}'],
   [`${os}/clustering/**`, 'simulation/clusters.sim', 'e2e/ha/{nodes,scaling}'],
   [`${os}/config/**`, 'e2e/site/site'],

@@ -9,7 +9,13 @@ import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
 import { createTestCa } from '../support/certificates.ts';
-import { computeNodeTaint, withNovaTolerations, networkNodeLabel, nodeOf } from '../support/compute-cluster.ts';
+import {
+  computeNodeTaint,
+  withNovaTolerations,
+  networkNodeLabel,
+  nodeOf,
+  setOutOfService,
+} from '../support/compute-cluster.ts';
 import { conditionOf, createTestCluster, isReady, namespace } from '../support/test-cluster.ts';
 import { renderMonitoring } from './chart-objects.ts';
 import { prometheusTool } from './prometheus.ts';
@@ -192,6 +198,19 @@ const scenarios: readonly Scenario[] = [
     alerts: [{ alertname: 'OpenStackNodeUnreachable', namespace, node: 'compute-1' }],
   },
   {
+    title: 'a powered-off compute node with local disks',
+    run: async (cloud) => {
+      const metadata = { annotations: { 'sim/instances': '1' } };
+      await cloud.admin.mergePatch(Builtin.Node, { name: 'compute-1' }, { metadata });
+      await setOutOfService(cloud.admin, 'compute-1');
+      return withFaults(20, 'node-lost:compute-1')(cloud);
+    },
+    alerts: [
+      { alertname: 'OpenStackNodeUnreachable', namespace, node: 'compute-1' },
+      ...forKinds('OpenStackInstancesNotRecovered', ['Nova']),
+    ],
+  },
+  {
     title: 'the loss of every compute node',
     run: withFaults(20, 'node-lost:compute-1', 'node-lost:compute-2'),
     alerts: forKinds('OpenStackUnavailable', ['OVNNetwork']),
@@ -265,12 +284,18 @@ const scenarios: readonly Scenario[] = [
   {
     title: 'a full cloud with a service that is down',
     run: ({ recording }) => {
-      recording.monitorValues = { openstack_service_up: 0, openstack_usage: 95, openstack_volume_pool_free_bytes: 10 };
+      recording.monitorValues = {
+        openstack_service_up: 0,
+        openstack_usage: 95,
+        openstack_spare_capacity: -20,
+        openstack_volume_pool_free_bytes: 10,
+      };
       return recording.record(65);
     },
     alerts: [
       { alertname: 'OpenStackServiceDown', service: 'nova', binary: 'nova-compute' },
       { alertname: 'OpenStackCapacityLow', resource: 'VCPU' },
+      { alertname: 'OpenStackNoSpareNode', resource: 'VCPU' },
       { alertname: 'OpenStackVolumePoolFillingUp', pool: 'rbd' },
     ].map((labels) => ({ ...labels, namespace, control_plane: 'c' })),
   },

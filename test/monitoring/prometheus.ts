@@ -30,6 +30,7 @@ export function monitorMetrics(values: Readonly<Record<string, number>> = {}): s
     ['openstack_service_up', 'service="nova",binary="nova-compute",host="compute-1"', 1],
     ['openstack_capacity', 'resource="VCPU"', 100],
     ['openstack_usage', 'resource="VCPU"', 50],
+    ['openstack_spare_capacity', 'resource="VCPU"', 25],
     ['openstack_volume_pool_capacity_bytes', 'pool="rbd"', 100],
     ['openstack_volume_pool_free_bytes', 'pool="rbd"', 50],
     ['openstack_instances', 'status="active"', 1],

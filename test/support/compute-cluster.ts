@@ -2,6 +2,9 @@ import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
 import { getStoredRevision } from '../../src/machines/engine/revision.ts';
 import { recordAt } from '../../src/tools/sandbox/json.ts';
+import type { KubeClient } from '../../src/kube/client.ts';
+import { outOfServiceTaint } from '../../src/machines/openstack/nodes/recovery-records.ts';
+import { cephKeySecrets } from './ceph.ts';
 import { type DrainTool, startDrain } from './drain.ts';
 import { isReady, namespace, createReadyCluster } from './test-cluster.ts';
 import { Annotation, defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
@@ -25,7 +28,7 @@ export type ComputeCluster = Awaited<ReturnType<typeof startComputeCluster>>;
  * Starts a simulated cluster with a Ready control plane named `c` and four compute nodes by default.
  * Only DaemonSet Pods run on the compute nodes, so losing one affects nothing else.
  */
-export async function startComputeCluster(spec: object = {}, nodeNames = computeNodeNames) {
+export async function startComputeCluster(spec: object = {}, nodeNames = computeNodeNames, controlNodes = ['control']) {
   const scheduling = pinToNode('control');
   const sections = {
     ovnNetwork: scheduling,
@@ -33,9 +36,18 @@ export async function startComputeCluster(spec: object = {}, nodeNames = compute
     ...(!('nova' in spec) && { nova: scheduling, ...withNovaTolerations() }),
   };
   const cluster = await createReadyCluster([['OpenStackControlPlane', 'c', { ...sections, ...spec }]], {
-    nodes: [{ name: 'control' }, ...nodeNames.map((name) => ({ name, labels, taints: [computeNodeTaint] }))],
+    nodes: [
+      ...controlNodes.map((name) => ({ name })),
+      ...nodeNames.map((name, index) => ({
+        name,
+        labels,
+        taints: [computeNodeTaint],
+        ...('ceph' in spec && { address: `10.0.0.${index + 1}` }),
+      })),
+    ],
     namespaceLabels: { 'pod-security.kubernetes.io/enforce': 'privileged' },
     settings,
+    ...('ceph' in spec && { secrets: cephKeySecrets }),
   });
   const { clock, patch, world } = cluster;
   let operator = await cluster.start({ settings });
@@ -91,12 +103,20 @@ export async function startComputeCluster(spec: object = {}, nodeNames = compute
         { neverReady: true },
       ),
     /** Stops the operator while `run` executes, for example to let many days pass. */
-    withOperatorStopped: async (run: () => Promise<unknown>) => {
+    withOperatorStopped: async (run: () => Promise<unknown>, newSettings = settings) => {
       operator.kill();
       await run();
-      operator = await cluster.start({ settings });
+      operator = await cluster.start({ settings: newSettings });
     },
   };
+}
+
+/** Adds or removes the taint with which an administrator declares that a node is powered off. */
+export async function setOutOfService(admin: KubeClient, name: string, isSet = true): Promise<void> {
+  const { spec } = await admin.get(Builtin.Node, { name });
+  const others = (spec?.taints ?? []).filter(({ key }) => key !== outOfServiceTaint);
+  const taints = isSet ? [...others, { key: outOfServiceTaint, value: 'nodeshutdown', effect: 'NoExecute' }] : others;
+  await admin.mergePatch(Builtin.Node, { name }, { spec: { taints } });
 }
 
 export function nodeOf(pod: KubeObject): string {

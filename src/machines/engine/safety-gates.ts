@@ -49,7 +49,8 @@ const dataGates: readonly SafetyGate[] = [
     name: 'pending-secret',
     isClosedBy: ({ managed, observation: { action } }) =>
       managed.type.kind === 'Secret' && action !== undefined && action.verb !== 'relabel',
-    selects: startsPods,
+    // A held change can keep a Secret pending for days. The background Job of a workflow, such as a drain, cannot wait.
+    selects: (pending) => startsPods(pending) && !(pending.managed.isBackground && pending.observation.workflow),
     cause: 'has a pending change',
   },
   {

@@ -23,6 +23,9 @@ export const deletionPolicyName = `deletion-protection.${API_GROUP}`;
 /** Matches the value of the annotation `take-over-from`. */
 export const installationIDsPattern = /^[0-9a-f-]{36}(,[0-9a-f-]{36}){0,15}$/;
 
+/** Matches the value of the annotation `evacuate`: the host, its outage, the scope and the ID of the request. */
+export const evacuationRequestPattern = /^([-a-z0-9.]{1,253}),([-0-9TZ:]{20}|deleted),(shared|all|paused),(\w{1,16})$/;
+
 const annotations = {
   /**
    * On a service with storage: confirms a spec change that stops using a storage location, such as a Ceph pool. The
@@ -56,6 +59,10 @@ const annotations = {
   takeOverFrom: `${API_GROUP}/take-over-from`,
   /** On a service with an audit: a new value requests an audit of its data. */
   audit: `${API_GROUP}/audit`,
+  /** On a Nova: confirms that a compute node is powered off, and requests its evacuation. */
+  evacuate: `${API_GROUP}/evacuate`,
+  /** On a Node: the additional IP addresses from which it connects to Ceph, separated by commas. */
+  storageAddresses: `${API_GROUP}/storage-addresses`,
   /** On a service: a new value reruns the Job that registers it in Keystone. On an inventory: reruns its Jobs. */
   repair: `${API_GROUP}/repair`,
   /**
@@ -77,6 +84,7 @@ export const openStackOperator = defineOperator({
   architectures: { names: ['amd64', 'arm64'], ofImage: architectureOfImage },
   annotations,
   annotationFormats: [
+    [annotations.evacuate, evacuationRequestPattern, 'Run kubectl openstack evacuate, which sets this annotation'],
     [
       annotations.takeOverFrom,
       installationIDsPattern,
@@ -111,6 +119,7 @@ export const openStackOperator = defineOperator({
   conditionsInMetrics: [
     'ComputesAvailable',
     'NodesDrainable',
+    'InstancesRecovered',
     'ChassisAvailable',
     'GatewayAvailable',
     'CertificateExpiring',

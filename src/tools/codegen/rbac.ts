@@ -56,7 +56,9 @@ export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
       if (managed.isForeign !== true) nestedPlurals.add(managed.type.plural);
       continue;
     }
-    grant(managed.type, ...(managed.isForeign ? ['get', 'list', 'watch', 'patch'] : apiVerbsByEffect[managed.verb]));
+    if (managed.type === Builtin.Pod) grant(Builtin.Pod, 'delete');
+    else
+      grant(managed.type, ...(managed.isForeign ? ['get', 'list', 'watch', 'patch'] : apiVerbsByEffect[managed.verb]));
     if (managed.type === Builtin.StatefulSet) grant(Builtin.Pod, 'delete');
     // An admission policy limits this to the detachment of a terminating Pod.
     if (managed.type === Builtin.Deployment) grant(Builtin.Pod, 'patch');

@@ -89,8 +89,11 @@ function addPod(api: SandboxApi, type: ResourceType, owner: WithPodTemplate, suf
     spec: { ...recordAt(template, 'spec'), ...(type === Builtin.DaemonSet && { nodeName: suffix }) },
   };
   const isJob = type === Builtin.Job;
-  const none = (): undefined => undefined;
-  const { terminationMessage: message } = emulateComponentBehavior(pod, none, none);
+  const { terminationMessage: message } = emulateComponentBehavior(
+    pod,
+    () => undefined,
+    () => [],
+  );
   const state = isJob ? { terminated: { exitCode: 0, finishedAt: time, message } } : { running: { startedAt: time } };
   const status = {
     phase: isJob ? 'Succeeded' : 'Running',

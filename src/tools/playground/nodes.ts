@@ -2,10 +2,11 @@
 import { isApiError } from '../../kube/errors.ts';
 import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { KubernetesLabel } from '../../machines/engine/annotations.ts';
+import { outOfServiceTaint } from '../../machines/openstack/nodes/recovery-records.ts';
 import { API_GROUP } from '../../machines/openstack/operator.ts';
 import type { SandboxApi } from '../sandbox/api/api.ts';
 import { evictPod } from '../sandbox/http/eviction.ts';
-import { recordAt } from '../sandbox/json.ts';
+import { recordAt, recordsAt } from '../sandbox/json.ts';
 import { unfinishedPodsOnNode } from '../sandbox/nodes/node-faults.ts';
 import { manager } from './manifest.ts';
 import { kubeletLabels } from '../sandbox/nodes/nodes.ts';
@@ -15,17 +16,17 @@ export const site = { namespace: 'site', name: 'site' };
 export const computeLabel = `${API_GROUP}/compute`;
 
 /**
- * Deploys a highly available control plane with three hypervisors, each of which runs four simulated instances. It
+ * Deploys a highly available control plane with three hypervisors, each of which runs four simulated instances on Ceph. It
  * extends the cluster to three nodes for control plane Pods. Existing objects stay unchanged.
  */
 export function deploySite(api: SandboxApi, controlPlaneType: ResourceType): void {
-  const create = (type: ResourceType, metadata: KubeObject['metadata'], spec: object): void => {
+  const create = (type: ResourceType, metadata: KubeObject['metadata'], fields: object): void => {
     if (api.find(type, metadata) === undefined)
-      api.create(type, { apiVersion: apiVersionOf(type), kind: type.kind, metadata, spec }, { manager });
+      api.create(type, { apiVersion: apiVersionOf(type), kind: type.kind, metadata, ...fields }, { manager });
   };
   const prefix = `${site.namespace}.${site.name}`;
   for (const name of ['sandbox-node-2', 'sandbox-node-3'])
-    create(Builtin.Node, { name, labels: kubeletLabels(name) }, {});
+    create(Builtin.Node, { name, labels: kubeletLabels(name) }, { spec: {} });
   for (const name of ['compute-1', 'compute-2', 'compute-3']) {
     const labels = {
       ...kubeletLabels(name),
@@ -33,10 +34,33 @@ export function deploySite(api: SandboxApi, controlPlaneType: ResourceType): voi
       [`${API_GROUP}/network`]: `${prefix}-ovn`,
     };
     const taints = [{ key: 'compute', effect: 'NoSchedule' }];
-    create(Builtin.Node, { name, labels, annotations: { 'sim/instances': '4' } }, { taints });
+    create(
+      Builtin.Node,
+      { name, labels, annotations: { 'sim/instances': '4', 'sim/capacity': '8' } },
+      { spec: { taints } },
+    );
   }
-  create(Builtin.Namespace, { name: site.namespace, labels: { [KubernetesLabel.podSecurity]: 'privileged' } }, {});
-  create(controlPlaneType, site, { availability: 'HA', ovnNetwork: {}, nova: { virtType: 'qemu' } });
+  create(
+    Builtin.Namespace,
+    { name: site.namespace, labels: { [KubernetesLabel.podSecurity]: 'privileged' } },
+    { spec: {} },
+  );
+  // The key is made up, because the sandbox has no Ceph cluster.
+  const stringData = { userKey: 'AQAAAAAAAAAAABAAbm92YSBzYW1wbGUgICAgIA==' };
+  create(Builtin.Secret, { namespace: site.namespace, name: 'ceph-nova' }, { stringData });
+  const ceph = { fsid: '11111111-2222-4333-8444-555555555555', monitors: ['ceph.example.org'] };
+  create(controlPlaneType, site, {
+    spec: { availability: 'HA', ceph, ovnNetwork: {}, nova: { virtType: 'qemu', rbd: {} } },
+  });
+}
+
+/** Adds or removes the taint with which an administrator confirms that a node is powered off. */
+export function setOutOfService(api: SandboxApi, name: string, isSet: boolean): void {
+  const others = recordsAt(api.get(Builtin.Node, { name }), 'spec', 'taints').filter(
+    ({ key }) => key !== outOfServiceTaint,
+  );
+  const taints = isSet ? [...others, { key: outOfServiceTaint, value: 'nodeshutdown', effect: 'NoExecute' }] : others;
+  api.mergePatch(Builtin.Node, { name }, { spec: { taints } }, { manager });
 }
 
 export function isCordoned(node: KubeObject | undefined): boolean {

@@ -15,6 +15,7 @@ import { listComponentNames } from '../sandbox/faults/components.ts';
 import { faultDescriptions, faultTargetPlaceholder, type FaultName } from '../sandbox/faults/fault-spec.ts';
 import { cephFaultCodes } from '../sandbox/faults/service-faults.ts';
 import { recordAt } from '../sandbox/json.ts';
+import { countInstances, isOutOfService } from '../sandbox/nodes/instances.ts';
 import { unfinishedPodsOnNode } from '../sandbox/nodes/node-faults.ts';
 import type { SkippableClock } from '../sandbox/skippable-clock.ts';
 import { listVisibleResources, requireStateMachine, requireVisibleResource, type WebContext } from '../web/context.ts';
@@ -355,6 +356,7 @@ function renderNodes({ world, drainer }: Workbench, { metadata: { namespace } }:
     const fault = `node-lost:${name}`;
     const isLost = world.faults.list.includes(fault);
     const states: [boolean, ResourceHealth, string][] = [
+      [isOutOfService(node), isLost ? 'failed' : 'paused', 'out of service'],
       [isLost, 'failed', 'lost'],
       [drainer.isDraining(name), 'active', 'draining'],
       [isCordoned(node), 'paused', 'cordoned'],
@@ -363,15 +365,25 @@ function renderNodes({ world, drainer }: Workbench, { metadata: { namespace } }:
     const { length } = unfinishedPodsOnNode(world.api, name).filter((pod) => pod.metadata.namespace === namespace);
     const button = (id: string, action: string, value: string, text: string): Html =>
       renderAction(`${id}-${name}`, action, value, text, `${text} ${name}`);
+    const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? '' : 's'}`;
+    const isHypervisor = computeLabel in labels;
+    // The first button offers the next step, because a drain cannot help a node that is lost.
+    const [action, text] = isOutOfService(node)
+      ? ['return-to-service', 'Remove taint']
+      : isLost && isHypervisor
+        ? ['confirm-off', 'Confirm off']
+        : isCordoned(node)
+          ? ['uncordon', 'Uncordon']
+          : ['drain', 'Drain'];
     return html`<li id="node-${name}" ${drainer.isDraining(name) && html`data-changing`}>
       <div>
         <strong>${name}</strong>
         <span class="note"
-          >${label === undefined ? computeLabel in labels && 'Hypervisor, ' : renderHealthBadge(health, label)}
-          ${length} ${length === 1 ? 'Pod' : 'Pods'}</span
+          >${label === undefined ? isHypervisor && 'Hypervisor, ' : renderHealthBadge(health, label)}
+          ${isHypervisor ? count(countInstances(node), 'instance') : count(length, 'Pod')}</span
         >
       </div>
-      ${isCordoned(node) ? button('drain', 'uncordon', name, 'Uncordon') : button('drain', 'drain', name, 'Drain')}
+      ${button('drain', action, name, text)}
       ${isLost ? button('lose', 'clear', fault, 'Recover') : button('lose', 'inject', fault, 'Lose')}
     </li>`;
   });

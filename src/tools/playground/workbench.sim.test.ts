@@ -150,6 +150,25 @@ it('deploys the site, and drains a hypervisor only after its instances have move
   expect(await read('/workbench?cloud=default/cloud')).not.toContain('id="node-compute-1"');
 });
 
+it('moves the instances of a lost hypervisor once the visitor has confirmed that it is off', async () => {
+  const readNodes = async () =>
+    visibleText(/<ul class="nodes".*?<\/ul>/s.exec(await read('/workbench?cloud=site/site'))?.[0] ?? '');
+  const nova = () => cloud.world.api.find(cloud.typeOf('Nova'), { ...site, name: 'site-nova' });
+  const waitForState = (state: string) =>
+    waitFor(() => recordAt(nova(), 'status', 'machine', 'value')['InstanceRecovery'] === state);
+  await post('deploy-site');
+  await waitFor(() => isReady(cloud.world.api.find(cloud.typeOf('OpenStackControlPlane'), site)));
+  await post('inject', 'node-lost:compute-1');
+  await cloud.clock.advance(120_000);
+  expect(await readNodes()).toMatch(/compute-1 Lost 4 instances Confirm off/);
+  await post('confirm-off', 'compute-1');
+  await waitForState('Recovered');
+  expect(await readNodes()).toMatch(/compute-1 Out of service 0 instances Remove taint.* 6 instances.* 6 instances/);
+  await post('clear');
+  await post('return-to-service', 'compute-1');
+  await waitForState('Idle');
+});
+
 it('names one lost hypervisor as a warning, and the loss of all as an outage', async () => {
   const lose = async (...nodes: string[]): Promise<string> => {
     for (const node of nodes) await post('inject', `node-lost:${node}`);

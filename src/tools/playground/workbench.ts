@@ -20,7 +20,7 @@ import { createProcessPlanner } from '../web/plan-process.ts';
 import { abortOnDisconnect } from '../web/preview.ts';
 import type { WebUiExtension } from '../web/web.ts';
 import { manager, writeManifest, type EditedResource } from './manifest.ts';
-import { deploySite, NodeDrainer, site } from './nodes.ts';
+import { deploySite, NodeDrainer, setOutOfService, site } from './nodes.ts';
 import { distribution } from '../../entry/distribution.ts';
 import { controlPlaneKind, findControlPlane, path, renderWorkbench, skipMinutes, type Workbench } from './page.ts';
 import { findUpgradeApproval, listOperations } from './scenarios.ts';
@@ -111,6 +111,8 @@ function listActions({ world, clock, drainer }: Workbench, context: WebContext):
     clear: (fault) => void world.faults.clear(fault === '' ? undefined : fault),
     drain: (node) => drainer.drain(node),
     uncordon: (node) => drainer.uncordon(node),
+    'confirm-off': (node) => setOutOfService(world.api, node, true),
+    'return-to-service': (node) => setOutOfService(world.api, node, false),
     skip: (minutes) => {
       if (!Object.hasOwn(skipMinutes, minutes))
         throw new HttpProblemError(400, 'Bad request', `value must be one of ${Object.keys(skipMinutes).join(', ')}.`);

@@ -134,6 +134,7 @@ const conditionalJobIds: readonly string[] = [
   'db-contract',
   'deregister-hosts',
   'housekeeping',
+  'instance-recovery',
   'kek-rewrap',
   'key-rewrap',
   'node-maintenance',

@@ -13,7 +13,7 @@ const reasonsWithoutAction = new Set(
   `Absent InvalidAnnotation PauseRequested Available BackupExpired BackupRecorded BackupTimeInvalid Bound CleanUpSkipped DataAccepted DataReadopted DeadlineExceeded CRDDeleted
   Deleting DependencyNotAvailable Done Drifted Exists JobRunning JobTerminating KeyChanged KeysNotBackedUp NamespaceTerminating NoAddress JobResultMissing NoBackupRecorded
   NotNeeded NotReady NotRun PEMBlockIgnored OldRunActive Orphaned Superseded PodNotSeen PodsTerminating NotStalled Progressing Ready Recreating Rendered RollingOut
-  NoDifferences OrphansFound SecretChanged SecretNotReady Serving Skipped Succeeded Terminating Unknown UnknownRotation Unobserved Valid Waiting`.split(
+  NoDifferences NodeEvacuated OrphansFound SecretChanged SecretNotReady Serving Skipped Succeeded Terminating Unknown UnknownRotation Unobserved Valid Waiting`.split(
     /\s+/,
   ),
 );

@@ -32,7 +32,7 @@ export const runbook: Runbook = {
   NodeUnreachable: {
     requiresUserAction: true,
     description:
-      'A node is unreachable. Rollouts skip the node, and its Pods are updated when it returns. If the node stays down, power it off and evacuate its instances with `kubectl openstack evacuate`. To remove the node permanently, delete the Node object.',
+      'A node is unreachable. Rollouts skip the node, and its Pods are updated when it returns. If the node stays down, power it off and add the taint `node.kubernetes.io/out-of-service`, or run `kubectl openstack evacuate`. To remove the node permanently, delete the Node object.',
     commands: ['kubectl get nodes'],
     docsPage: 'operate/node-maintenance.md',
   },
@@ -167,6 +167,19 @@ export const runbook: Runbook = {
       'A compute node has fewer than two ready `drain-guard` Pods, so `kubectl drain` may finish while the node still has instances. Find out why the Pods do not start. Common causes are a ResourceQuota and a taint that `spec.tolerations` does not name. The Pods cannot start on a cordoned node, so check that such a node has no instances before you reboot it.',
     commands: ['kubectl -n $NS get deployments,pods -l app.kubernetes.io/name=nova', 'kubectl -n $NS get events'],
     docsPage: 'operate/node-maintenance.md',
+  },
+  RecoveryUnconfirmed: {
+    requiresUserAction: true,
+    description:
+      'A compute node is out of service, and some of its instances are still down. The operator does not move them without a confirmation, because a local disk would be lost, the node could still write to a disk, or many nodes have failed. Make sure that the node is powered off, and evacuate it. With `--shared-only`, instances with local disks stay on the node.',
+    commands: ['kubectl openstack evacuate -n $NS NODE --shared-only'],
+    docsPage: 'operate/recover-instances.md',
+  },
+  RecoveryBlocked: {
+    description:
+      'A compute node is out of service, and the operator cannot start its instances elsewhere, or cannot return the node to service. The condition message names the cause, such as missing capacity. The operator retries at intervals of up to 10 minutes. The log of the Job names every instance.',
+    commands: ['kubectl -n $NS logs -l app.kubernetes.io/component=instance-recovery --tail=-1'],
+    docsPage: 'operate/recover-instances.md',
   },
   ZoneChangeBlocked: {
     requiresUserAction: true,

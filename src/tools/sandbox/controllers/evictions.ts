@@ -1,15 +1,16 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
+import { isNodeReady, isOutOfService } from '../nodes/instances.ts';
 import { unfinishedPodsOnNode } from '../nodes/node-faults.ts';
 import { toleratesTaint } from '../nodes/nodes.ts';
 import { objectStoreKey } from '../store/store.ts';
 import { SimulatedController, type RequeueHandle, enqueueObject, objectRefFromKey } from './controller.ts';
-import { isTerminating, hasNodeChanged } from './pods.ts';
+import { isPodFinished, isTerminating, hasNodeChanged } from './pods.ts';
 
 /**
  * Starts the controller that evicts Pods from nodes with a `NoExecute` taint. It deletes a Pod immediately or after the
- * Pod's `tolerationSeconds`.
+ * Pod's `tolerationSeconds`. Like the Pod garbage collector, it removes a terminating Pod from a node that is out of service.
  */
 export function startTaintEvictionController(
   api: SandboxApi,
@@ -19,6 +20,11 @@ export function startTaintEvictionController(
   const taintedSince = new Map<string, number>();
   const reconcile = (key: string, queue: RequeueHandle): void => {
     const pod = api.find(Builtin.Pod, objectRefFromKey(key));
+    if (pod !== undefined && isTerminating(pod) && isOnPoweredOffNode(api, pod)) {
+      if (!isPodFinished(pod))
+        api.setStatus(Builtin.Pod, pod.metadata, { ...recordAt(pod, 'status'), phase: 'Failed' });
+      if (pod.metadata.deletionGracePeriodSeconds !== 0) api.delete(Builtin.Pod, pod.metadata, { graceSeconds: 0 });
+    }
     const seconds = pod === undefined || isTerminating(pod) ? undefined : evictionDelaySeconds(api, pod);
     if (pod === undefined || seconds === undefined) {
       taintedSince.delete(key);
@@ -32,7 +38,16 @@ export function startTaintEvictionController(
   };
   return new SimulatedController({ api, delayMs, reconcile })
     .on(Builtin.Node, ({ object }) => unfinishedPodsOnNode(api, object.metadata.name).map(objectStoreKey))
-    .on(Builtin.Pod, (event) => (hasNodeChanged(event) ? enqueueObject(event) : []));
+    .on(Builtin.Pod, (event) =>
+      hasNodeChanged(event) || (isTerminating(event.object) && isOnPoweredOffNode(api, event.object))
+        ? enqueueObject(event)
+        : [],
+    );
+}
+
+function isOnPoweredOffNode(api: SandboxApi, pod: KubeObject): boolean {
+  const node = api.find(Builtin.Node, { name: String(recordAt(pod, 'spec')['nodeName']) });
+  return node !== undefined && isOutOfService(node) && !isNodeReady(node);
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { recordAt, recordsAt } from '../json.ts';
 import type { ResultMessage } from '../../../kube/result-message.ts';
+import type { InstanceCounts } from './instances.ts';
 
 /**
  * The simulated behavior of a Pod's containers. Times are in milliseconds. Omitted times default to the cluster's
@@ -31,6 +32,8 @@ export interface PodBehavior {
   hang?: boolean;
   /** Image pulls fail because the image does not exist. */
   imageMissing?: boolean;
+  /** The numbers of instances that the compute nodes have when the container has succeeded. */
+  instanceCounts?: InstanceCounts;
 }
 
 /** Returns the behavior of a program that passes with a result. */

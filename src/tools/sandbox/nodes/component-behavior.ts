@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { recordAt } from '../json.ts';
 import { type PodBehavior, passWith } from './behavior.ts';
-import { emulateNodeMaintenance } from './drain-behavior.ts';
+import { emulateNodeMaintenance, emulateRecovery } from './instance-behavior.ts';
 
 /** The `params` of a successful container, by the Pod's component label. The sandbox emulates them, because it runs no images. */
 const results: Readonly<Record<string, (pod: KubeObject) => object>> = {
@@ -32,7 +32,7 @@ export function isMemberCountSecret({ metadata }: KubeObject): boolean {
 export function emulateComponentBehavior(
   pod: KubeObject,
   getSecret: (name: string) => KubeObject | undefined,
-  getNode: (name: string) => KubeObject | undefined,
+  listNodes: () => readonly KubeObject[],
 ): PodBehavior {
   const [, statefulSetName = '', ordinal] = /^(.*)-(\d+)$/.exec(pod.metadata.name) ?? [];
   const count = recordAt(getSecret(`${statefulSetName}${membersSecretSuffix}`), 'data')['count'];
@@ -40,7 +40,8 @@ export function emulateComponentBehavior(
   // Pod count.
   if (count !== undefined && Number(ordinal) >= Number(atob(String(count)))) return { neverReady: true };
   const component = pod.metadata.labels?.['app.kubernetes.io/component'] ?? '';
-  if (component === 'node-maintenance') return emulateNodeMaintenance(pod, getNode);
+  if (component === 'node-maintenance') return emulateNodeMaintenance(pod, listNodes());
+  if (component === 'instance-recovery') return emulateRecovery(pod, listNodes());
   const params = Object.hasOwn(results, component) ? results[component]?.(pod) : undefined;
   return params === undefined ? {} : passWith(params);
 }

@@ -20,6 +20,7 @@ import {
 import { BackupStorageSimulator, type StoredBackups } from './backup-behavior.ts';
 import { readMountedCertificates, reloadTimeoutMs, type LoadedCertificate } from './certificates.ts';
 import type { DelaySampler } from './delays.ts';
+import { storeInstanceCounts } from './instances.ts';
 import { unfinishedPodsOnNode } from './node-faults.ts';
 import { getNodeAddress } from './nodes.ts';
 import { buildPodStatus } from './pod-status.ts';
@@ -208,10 +209,14 @@ export class Kubelet {
     const getSecret = (name: string): KubeObject | undefined =>
       this.#api.find(Builtin.Secret, { namespace: pod.metadata.namespace ?? '', name });
     if (configured.exitCode !== undefined) return configured;
-    const getNode = (name: string) => this.#api.find(Builtin.Node, { name });
+    const listNodes = () => this.#api.store.list(Builtin.Node);
     const isOverridden = configured.terminationMessage !== undefined;
     const backup = isOverridden ? undefined : this.#backups.run(pod, getSecret);
-    return { ...(backup ?? emulateComponentBehavior(pod, getSecret, getNode)), ...configured };
+    return {
+      ...(backup ?? emulateComponentBehavior(pod, getSecret, listNodes)),
+      ...(isOverridden && { instanceCounts: {} }),
+      ...configured,
+    };
   }
 
   #reconcile(key: string, queue: RequeueHandle): void {
@@ -303,8 +308,9 @@ export class Kubelet {
   #advanceRunningContainer(pod: KubeObject, container: SimulatedContainer, now: number, isInit: boolean): void {
     if (container.readyAt !== undefined && container.readyAt <= now) container.ready = true;
     if (container.exitsAt === undefined || container.exitsAt > now) return;
-    const { crash, exitCode } = container.behavior;
-    exitContainer(container, now, isInit ? 0 : (exitCode ?? (crash === true ? 1 : 0)));
+    const { crash, exitCode = crash === true ? 1 : 0, instanceCounts } = container.behavior;
+    exitContainer(container, now, isInit ? 0 : exitCode);
+    if (!isInit && exitCode === 0) storeInstanceCounts(this.#api, instanceCounts);
     if (!isInit && shouldRestart(pod, container)) this.#backOff(pod, container, now);
   }
 
@@ -475,7 +481,7 @@ function shouldRestart(pod: KubeObject, container: SimulatedContainer): boolean 
 
 function isSameBehavior(a: PodBehavior, b: PodBehavior): boolean {
   const queue = Object.keys({ ...a, ...b }) as (keyof PodBehavior)[];
-  return queue.every((key) => a[key] === b[key]);
+  return queue.every((key) => key === 'instanceCounts' || a[key] === b[key]);
 }
 
 function cloneSimulatedPod(simulated: SimulatedPod): SimulatedPod {

@@ -3,6 +3,7 @@ import { listWorkflows } from '../replay.ts';
 import type { WorkflowScenario } from '../scenario.ts';
 import { changeScenarios } from './change.ts';
 import { haRolloutScenarios } from './ha-rollout.ts';
+import { instanceRecoveryScenarios } from './instance-recovery.ts';
 import { membershipScenarios } from './membership.ts';
 import { rotationScenarios } from './rotation.ts';
 import { tlsScenarios } from './tls.ts';
@@ -20,6 +21,7 @@ export const scenarios: readonly WorkflowScenario[] = [
   ...membershipScenarios,
   ...nodeMaintenanceScenarios,
   ...rolloutScenarios,
+  ...instanceRecoveryScenarios,
 ];
 
 export const registeredWorkflows = listWorkflows(kinds, scenarios);

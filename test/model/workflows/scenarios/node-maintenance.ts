@@ -27,7 +27,10 @@ export const nodeMaintenanceScenarios: readonly WorkflowScenario[] = [
     workflow: 'NodeMaintenance',
     title: 'drain of a compute node',
     specs: { Nova: { virtType: 'kvm' } },
-    nodes: [{ name: 'control' }, { name, labels: { 'openstack.k8s.io/compute': 'default.nova' } }],
+    nodes: [
+      { name: 'control' },
+      ...[name, 'spare'].map((each) => ({ name: each, labels: { 'openstack.k8s.io/compute': 'default.nova' } })),
+    ],
     settings: { allowPrivileged: true },
     start: async (cluster) => {
       const metadata = { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } };

@@ -252,6 +252,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
       conditions: (scope) => [
         ...copyCondition(getComponent(scope, nova, 'nova'), 'ComputesAvailable'),
         ...copyCondition(getComponent(scope, nova, 'nova'), 'NodesDrainable'),
+        ...copyCondition(getComponent(scope, nova, 'nova'), 'InstancesRecovered'),
         ...copyCondition(getComponent(scope, nova, 'nova'), 'ZonesAssigned'),
         ...copyCondition(getComponent(scope, nova, 'nova'), 'DirectSnapshotsConfigured'),
         // Instances of the fake driver have no network traffic, so they do not need the privileged node agents.

@@ -38,6 +38,7 @@ import { nodeMaintenance } from './maintenance.ts';
 import { withManageCommand, novaStatusCommand, novaImage, migrateSchemasCommand } from './manage.ts';
 import { migrationCARollovers, migrationSecrets } from './migration-credentials.ts';
 import { novaOptionReaders } from './option-readers.ts';
+import { instanceRecovery } from './recovery/workflow.ts';
 import { novaRestrictedOptions } from './restricted-options.ts';
 import { directSnapshotsConditions } from './snapshots.ts';
 import { novaFields, novaStatusFields, cellNameField, novaValidationRules } from './spec.ts';
@@ -85,7 +86,7 @@ export const nova = defineOpenStackService({
   stateDirectory: '/var/lib/nova',
   policyReaders: ['api'],
   secrets: [...consoleCertificate.secrets, ...migrationSecrets, libvirtSecrets],
-  workflows: [consoleCertificate.caRollover, ...migrationCARollovers, nodeMaintenance, nodeRollout],
+  workflows: [consoleCertificate.caRollover, ...migrationCARollovers, nodeMaintenance, nodeRollout, instanceRecovery],
   config: { [novaConfigPath]: novaControlSections },
   optionReaders: novaOptionReaders,
   // Fake compute hosts mount the node files from the `-config` Secret.

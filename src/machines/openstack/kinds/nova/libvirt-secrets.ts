@@ -32,7 +32,7 @@ const listLiveFiles = (scope: Scope): string[] =>
  * Returns the users of Nova and Cinder, once for each UUID. The first user also gets its derived UUID, which the
  * attachments name if that user was not the first one before the cloud was rebuilt from a backup.
  */
-function listUsers(scope: Scope): InstanceUser[] {
+export function listLibvirtUsers(scope: Scope): InstanceUser[] {
   const cinder = scope.hasDependency('volumes') ? scope.dependency('volumes').object : undefined;
   const withDerived = (kind: string, users: InstanceUser[]) => [
     ...users,
@@ -50,7 +50,7 @@ function listUsers(scope: Scope): InstanceUser[] {
  */
 function libvirtSecretFiles(scope: Scope): FileTemplates {
   const liveFiles = listLiveFiles(scope);
-  const accepted = listUsers(scope).flatMap((user) => {
+  const accepted = listLibvirtUsers(scope).flatMap((user) => {
     const [file, digest] = [keyFileName(user.uuid), secretDigest(scope, cephKeyRef(user))];
     // A digest from a lost key of the operator cannot be compared, so it must not replace a copy.
     const isAccepted = liveFiles.includes(file) ? digest === user.keyDigest : isSameInputValue(digest, user.keyDigest);
@@ -75,7 +75,7 @@ export const libvirtSecrets: ManagedResource<StorageSpec> = optionalResource(
   {
     ...configSecret<StorageSpec>({ id: libvirtSecretsId, files: libvirtSecretFiles, blocker: checkSize }),
     watches: (scope) =>
-      Array.from(new Set(listUsers(scope).map((user) => user.secretName)), (name) => ({
+      Array.from(new Set(listLibvirtUsers(scope).map((user) => user.secretName)), (name) => ({
         type: Builtin.Secret,
         ref: { namespace: scope.namespace, name },
       })),

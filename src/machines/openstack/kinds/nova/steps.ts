@@ -24,6 +24,8 @@ import { computeHostJobs, novaApiClientContainer, cellResult } from './host-jobs
 import { nodeMaintenanceResources } from './maintenance.ts';
 import { withManageCommand, novaImage } from './manage.ts';
 import { availabilityZonesJob } from './node-groups.ts';
+import { computeRestart } from './recovery/compute-restart.ts';
+import { recoveryJob, type ApiClientContainer } from './recovery/job.ts';
 import type { NovaSpec } from './spec.ts';
 import { novaCeph, novaUid, sharedDisks } from './storage.ts';
 import { computeVersionCheckJob, onlineDataMigrationResources, withReleaseRecorded } from './upgrade.ts';
@@ -46,6 +48,8 @@ export const novaSteps: NonNullable<ServiceOptions<NovaSpec>['steps']> = (
 ) => {
   const buildContainer: BuildContainer = (scope, name, command, env) =>
     withManageCommand(scope, container(scope, name, ['sh']), command, env);
+  const apiClient: ApiClientContainer = (scope, name, script, env) =>
+    novaApiClientContainer(scope, { buildContainer, apiUrl: url }, name, script, env);
   const upgradeOptions = {
     computes: activeComputes,
     container: (scope: RenderContext<NovaSpec>) => container(scope, 'upgrade', ['nova-manage']),
@@ -54,16 +58,14 @@ export const novaSteps: NonNullable<ServiceOptions<NovaSpec>['steps']> = (
     ...earlierSteps,
     // Put the node maintenance resources into the first step, which does not wait for MariaDB or RabbitMQ. A drain can
     // evict one of their Pods, which keeps them not Ready until the drain ends. In a later step, the instances would
-    // not be migrated, and the drain would never end.
+    // not be migrated, and the drain would never end. A recovery must also start while such a Pod is lost.
     SecretsReady: {
       ...earlierSteps.SecretsReady,
       resources: [
         ...earlierSteps.SecretsReady.resources,
-        ...nodeMaintenanceResources<NovaSpec>({
-          user: novaUid,
-          container: (scope, name, script, env) =>
-            novaApiClientContainer(scope, { buildContainer, apiUrl: url }, name, script, env),
-        }),
+        ...nodeMaintenanceResources<NovaSpec>({ user: novaUid, container: apiClient }),
+        recoveryJob(apiClient),
+        computeRestart,
       ],
     },
     CellReady: {

@@ -1,35 +1,46 @@
+import { randomBytes } from 'node:crypto';
 import { Argument, Option } from 'commander';
 import { sleep } from '../../../../kube/clock.ts';
 import { ignoreApiError } from '../../../../kube/errors.ts';
-import { Builtin, refOf, type KubeObject } from '../../../../kube/object.ts';
+import { Builtin, refOf } from '../../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../../kube/sanitize.ts';
-import type { StoredResource } from '../../../../machines/engine/status/stored-status.ts';
+import { parseJobInputs } from '../../../../machines/engine/checkpoint.ts';
+import { managedResourceName } from '../../../../machines/engine/render-context.ts';
+import { readStatusCheckpoint } from '../../../../machines/engine/status/stored-status.ts';
+import {
+  formatRequest,
+  getOutage,
+  parseRequest,
+  recordsEntry,
+  recoveryJobId,
+  type EvacuationRequest,
+} from '../../../../machines/openstack/nodes/recovery-records.ts';
+import { describeReport } from '../../../../machines/openstack/nodes/recovery-report.ts';
 import { nodeRoleLabel } from '../../../../machines/openstack/nodes/node-agent.ts';
+import { Annotation } from '../../../../machines/openstack/operator.ts';
 import { CommandError, ExitCode, timeoutOption, type CommandContext, type CommandDefinition } from '../../command.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
-import { loadResources } from '../../resources.ts';
-import { buildAdminJob, findStartBlocker, isJobRunning, podStartGraceMs, readJobLog } from '../verify/admin-job.ts';
-import { pythonProgram } from '../../../../machines/engine/asset.ts';
+import { annotateResource, loadResources } from '../../resources.ts';
+import { findStartBlocker, podStartGraceMs, readJobLog } from '../verify/admin-job.ts';
 
 interface Flags {
   readonly poweredOff?: boolean;
   readonly restartPaused?: boolean;
+  readonly sharedOnly?: boolean;
   /** The maximum time to wait for the evacuation, in milliseconds. */
   readonly timeout: number;
 }
 
 const computeLabel = 'openstack.k8s.io/compute';
-/** The program that evacuates the instances of the host in `$HOST`. */
-export const evacuateScript = pythonProgram(import.meta.url, 'scripts/evacuate.py');
 
 export const evacuateCommand: CommandDefinition<Flags> = {
   name: 'evacuate',
   summary: 'Rebuild the instances of a failed compute node on other nodes',
   description:
-    'Run a Job that evacuates all instances of a failed compute node. Each instance is rebuilt from its image, so the ' +
-    'data on its local disks is lost. It keeps its ID and its IP addresses. The node must be powered off. To move the ' +
-    'instances of a working node, use kubectl drain instead.\n\n' +
-    'Requires permission to get the Node, to list the custom resources, to get Deployments, to create and get Jobs and to read Pods and their logs.',
+    'Confirm that a failed compute node is powered off, and follow the recovery of all its instances. An instance with ' +
+    'local disks is rebuilt from its image, so the data on those disks is lost. It keeps its ID and its IP addresses. ' +
+    'To move the instances of a working node, use kubectl drain instead.\n\n' +
+    'Requires permission to get the Node, to list and patch the custom resources, to get Jobs and to read Pods and their logs.',
   arguments: [new Argument('<node>', 'Name of the failed compute node')],
   options: [
     new Option(
@@ -40,50 +51,56 @@ export const evacuateCommand: CommandDefinition<Flags> = {
       '--restart-paused',
       'Also evacuate paused and suspended instances, which then boot and lose the contents of their memory',
     ),
+    new Option(
+      '--shared-only',
+      'Leave the instances that have local disks, and those whose owners have opted out of the recovery',
+    ).conflicts('restartPaused'),
     timeoutOption,
   ],
   examples: { 'Evacuate the instances of node7': 'evacuate node7 -n openstack' },
-  async run(context, { poweredOff = false, restartPaused = false, timeout }) {
+  async run(context, { poweredOff = false, restartPaused = false, sharedOnly = false, timeout }) {
     const { cli, client, args } = context;
     const [name = ''] = args;
     // Continue if the Node has been deleted. Nova still has a record of the host, so its instances can be evacuated.
     const node = await ignoreApiError(client.get(Builtin.Node, { name }), 'NotFound');
     const cloud = node?.metadata.labels?.[computeLabel];
-    const keystone = findKeystoneOfNode(name, cloud, (await loadResources(context, 'text')).all, context.namespace);
-    if (node?.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') === true)
+    const nova = findNovaOfNode(name, cloud, (await loadResources(context, 'text')).all, context.namespace);
+    const outage = getOutage(node);
+    if (outage === undefined)
       throw new CommandError(
         cloud === undefined
           ? `Node/${name} is Ready and is not a compute node. If it still has instances, restore its label ${computeLabel} and drain it, or power it off and run this command again.`
           : `Node/${name} is Ready. To move its instances without losing data, run: kubectl drain ${name} --ignore-daemonsets --delete-emptydir-data`,
       );
-    cli.print(
-      `Warning: The instances of Node/${name} will be rebuilt from their images. All data on their local disks is lost, even if the node returns.\n` +
-        'If the node is only disconnected, each instance will run twice with the same IP address.\n',
-    );
+    if (nova.summary.paused)
+      throw new CommandError(
+        `Nova/${nova.summary.name} is paused, so the operator cannot evacuate. To resume it, run: kubectl openstack resume -n ${nova.summary.namespace} nova/${nova.summary.name}`,
+      );
+    const scope = sharedOnly ? 'shared' : restartPaused ? 'paused' : 'all';
+    const request = { host: name, outage, scope, id: randomBytes(4).toString('hex') } as const;
+    if (parseRequest(formatRequest(request)) === undefined) throw new CommandError(`'${name}' is not a node name.`);
+    if (!sharedOnly)
+      cli.print(
+        `Warning: The instances of Node/${name} will be rebuilt from their images. All data on their local disks is lost, even if the node returns.\n`,
+      );
+    cli.print('If the node is only disconnected, an instance can run twice and corrupt its disks.\n');
     if (!poweredOff && !(await cli.prompt(`Have you confirmed that Node/${name} is powered off?`)))
       throw new CommandError(
         'The command made no changes, because you did not confirm that the node is powered off. To skip the prompt, use --powered-off.',
         ExitCode.incomplete,
       );
-    const job = await buildAdminJob(client, keystone, {
-      name: 'evacuate',
-      script: evacuateScript,
-      env: { HOST: name, RESTART_PAUSED: String(restartPaused), PYTHONUNBUFFERED: '1' },
-      timeoutMs: timeout,
-    });
-    await client.create(Builtin.Job, job);
-    cli.print(`Running Job/${job.metadata.name}. It waits until Nova reports the compute service as down.\n`);
-    return followJob(context, job, timeout);
+    cli.print(`Requesting the evacuation. The operator waits until Nova reports the compute service as down.\n`);
+    return followRecovery(context, nova, request, timeout);
   },
 };
 
 /**
- * Finds the Nova resource that manages a compute node, and returns the Keystone resource that this Nova uses.
+ * Finds the Nova resource that manages a compute node.
  *
  * `cloud` is the value of the node's compute label, `<namespace>.<Nova name>`. If it is undefined, the namespace must
- * contain exactly one Nova. Throws `CommandError` if no Nova or several match, or if the Keystone does not exist.
+ * contain exactly one Nova. Throws `CommandError` if no Nova or several match.
  */
-function findKeystoneOfNode(
+function findNovaOfNode(
   name: string,
   cloud: string | undefined,
   all: readonly ResourceEntry[],
@@ -102,37 +119,81 @@ function findKeystoneOfNode(
     throw new CommandError(
       `Namespace ${namespace} has several Nova resources, and Node/${name} has no label ${computeLabel} that selects one. Restore the label, or use 'openstack server evacuate'.`,
     );
-  const { spec }: StoredResource<{ keystoneRef: string }> = nova.cr;
-  const keystone = all.find(({ summary }) => summary.kind === 'Keystone' && summary.name === spec?.keystoneRef);
-  if (keystone === undefined)
-    throw new CommandError(`Keystone/${spec?.keystoneRef}, which Nova/${nova.summary.name} uses, does not exist.`);
-  return keystone;
+  return nova;
 }
 
-/** Prints the Job's log until the Job finishes, and returns the exit code of the command. */
-async function followJob(context: CommandContext, job: KubeObject, timeoutMs: number): Promise<number> {
+/** Sends the request, prints the log of the Jobs that work on it, and returns the exit code of the command. */
+async function followRecovery(
+  context: CommandContext,
+  nova: ResourceEntry,
+  request: EvacuationRequest,
+  timeoutMs: number,
+): Promise<number> {
   const { cli, client } = context;
-  const { name } = job.metadata;
-  const start = cli.clock.monotonic();
-  let printedLines = 0;
-  let startBlocker: string | undefined;
-  while (cli.clock.monotonic() < start + timeoutMs) {
-    const live = await client.get(Builtin.Job, refOf(job));
-    const lines = (await readJobLog(context, live)) ?? [];
-    for (const line of lines.slice(printedLines)) {
-      cli.print(`${sanitizeForTerminal(line)}\n`);
-      printedLines++;
+  const [start, value] = [cli.clock.monotonic(), formatRequest(request)];
+  const printProgress = createJobPrinter(context, nova, request);
+  let isAccepted = false;
+  for (; cli.clock.monotonic() < start + timeoutMs; await sleep(cli.clock, 2000)) {
+    const cr = await client.get(nova.kind.type, refOf(nova.cr));
+    const checkpoint = readStatusCheckpoint(cr);
+    const record = recordsEntry.read(checkpoint)?.find(({ host }) => host === request.host);
+    const [current, handled] = [
+      cr.metadata.annotations?.[Annotation.evacuate],
+      checkpoint?.handledRequests['evacuate'],
+    ];
+    const hasFailed = await printProgress();
+    const isRecorded = record?.request === request.id;
+    if (isRecorded && record.report !== undefined) {
+      if (record.report.causes.length === 0) return ExitCode.success;
+      cli.printError(`${describeReport(request.host, record.report)}.\n`);
+      return ExitCode.failing;
     }
-    if (!isJobRunning(live)) return (live.status?.succeeded ?? 0) > 0 ? ExitCode.success : ExitCode.failing;
-    if (startBlocker === undefined && cli.clock.monotonic() > start + podStartGraceMs) {
-      startBlocker = await findStartBlocker(client, live);
+    if (hasFailed) throw new CommandError('The Job has failed. The operator retries it.', ExitCode.failing);
+    isAccepted ||= isRecorded || handled === value;
+    const node = await ignoreApiError(client.get(Builtin.Node, { name: request.host }), 'NotFound');
+    if (getOutage(node) !== request.outage)
+      throw new CommandError(
+        `The state of Node/${request.host} has changed, so the evacuation stops.`,
+        ExitCode.incomplete,
+      );
+    if (isAccepted && !isRecorded)
+      throw new CommandError(
+        'The operator has dropped the request, because another one has replaced it, or too many nodes are out of service.',
+        ExitCode.incomplete,
+      );
+    // The annotation holds one request, so wait for that of another node.
+    if (!isAccepted && (current === handled || parseRequest(current) === undefined))
+      await annotateResource(context, nova, { [Annotation.evacuate]: value });
+  }
+  throw new CommandError(
+    isAccepted
+      ? 'Timed out. The operator continues the evacuation.'
+      : `Timed out, because the operator has not started the evacuation. Check that it is running. To withdraw the request, remove the annotation ${Annotation.evacuate} from Nova/${nova.summary.name}.`,
+    ExitCode.incomplete,
+  );
+}
+
+/** Returns a function that prints the new log lines of the Job for a request, and returns true if that Job has failed. */
+function createJobPrinter(context: CommandContext, { summary }: ResourceEntry, { id }: EvacuationRequest) {
+  const { cli, client } = context;
+  const ref = { namespace: summary.namespace, name: managedResourceName(summary, recoveryJobId) };
+  const printedLines = new Map<string | undefined, number>();
+  const reportBlockerAt = cli.clock.monotonic() + podStartGraceMs;
+  let startBlocker: string | undefined;
+  return async (): Promise<boolean> => {
+    const job = await ignoreApiError(client.get(Builtin.Job, ref), 'NotFound');
+    const inputs = parseJobInputs(job?.metadata.annotations?.[Annotation.key]);
+    if (job === undefined || inputs?.['requests']?.split(',').includes(id) !== true) return false;
+    const { uid, deletionTimestamp } = job.metadata;
+    const lines = (await ignoreApiError(readJobLog(context, job), 'NotFound')) ?? [];
+    for (const line of lines.slice(printedLines.get(uid))) cli.print(`${sanitizeForTerminal(line)}\n`);
+    printedLines.set(uid, Math.max(lines.length, printedLines.get(uid) ?? 0));
+    if (deletionTimestamp !== undefined) return false;
+    if (startBlocker === undefined && lines.length === 0 && cli.clock.monotonic() > reportBlockerAt) {
+      startBlocker = await findStartBlocker(client, job);
       if (startBlocker !== undefined)
         cli.printError(`The Job cannot start yet: ${sanitizeForTerminal(startBlocker)}\n`);
     }
-    await sleep(cli.clock, 2000);
-  }
-  throw new CommandError(
-    `Job/${name} timed out. Evacuations that have started continue in Nova. Run the command again to evacuate the remaining instances.`,
-    ExitCode.incomplete,
-  );
+    return (job.status?.failed ?? 0) > 0;
+  };
 }

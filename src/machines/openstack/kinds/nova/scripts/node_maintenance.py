@@ -23,13 +23,12 @@ from typing import Any, Optional
 
 from keystoneauth1 import exceptions
 
+from pods.disabled_reasons import CORDONED
 from pods.keystone_client import create_session, read_file
 from pods.paging import list_all
 from pods.restore_lock import LOCK_REASON
 from pods.result import report_success
 
-# Identifies the services that this program disabled. It never enables any other service.
-DISABLED_REASON = "Kubernetes node is cordoned (openstack-operator)"
 MAX_CONCURRENT_MIGRATIONS = 2
 MAX_REPORTED_HOSTS = 10
 MAX_REPORTED_INSTANCES = 3
@@ -60,10 +59,10 @@ def update_services(cordoned: list[str]) -> dict[str, Any]:
         reason = service["disabled_reason"] or ""
         # nova-compute disables itself while libvirt is unreachable, and would later enable itself again.
         if host in cordoned and (service["status"] == "enabled" or reason.startswith("AUTO: ")):
-            call_api("PUT", f"/os-services/{service['id']}", {"status": "disabled", "disabled_reason": DISABLED_REASON})
+            call_api("PUT", f"/os-services/{service['id']}", {"status": "disabled", "disabled_reason": CORDONED})
             service["status"] = "disabled"
             print("Disabled the compute service of host", host)
-        elif host not in cordoned and reason == DISABLED_REASON:
+        elif host not in cordoned and reason == CORDONED:
             call_api("PUT", f"/os-services/{service['id']}", {"status": "enabled"})
             service["status"] = "enabled"
             print("Enabled the compute service of host", host)
