@@ -51,6 +51,7 @@ chroot . systemctl -q enable systemd-networkd kubelet
 
 # Omit the work that would dominate the boot, such as compiling the AppArmor profiles of desktop programs.
 chroot . systemctl -q mask systemd-networkd-wait-online getty-static serial-getty@ttyS0 e2scrub_reap timers.target
+chroot . systemctl -q disable nfs-server nfs-client.target nfs-blkmap rpcbind rpcbind.socket
 ln -s /dev/null etc/systemd/system-generators/systemd-ssh-generator
 find etc/apparmor.d -maxdepth 1 -type f ! -name runc ! -name unix-chkpwd -delete
 touch etc/.updated var/.updated

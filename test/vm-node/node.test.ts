@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { isPodReady, rebootNode, replacePod, run, startNode, stopNode, waitUntilReady } from './vm.ts';
 
-beforeAll(startNode);
+beforeAll(() => startNode());
 afterAll(stopNode);
 beforeEach(({ onTestFailed }) => {
   onTestFailed(async () => console.log(await run('tail -n 15 /var/log/pods/*/*/*.log')));

@@ -1,35 +1,51 @@
 /** Renders the node agents on the simulated cluster, and converts them to files for a standalone kubelet. */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { V1PodSpec, V1SecretVolumeSource, V1Volume } from '@kubernetes/client-node';
+import type { V1PodSpec, V1PodTemplateSpec, V1SecretVolumeSource, V1Volume } from '@kubernetes/client-node';
 import { expect } from 'vitest';
-import { Builtin } from '../../src/kube/object.ts';
+import { Builtin, type ResourceType } from '../../src/kube/object.ts';
 import { defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 import { createTestCluster, isReady, namespace, type TestCluster } from '../support/test-cluster.ts';
 
+/** The container that checks a claim. The other containers of its Pod would need a message queue. */
+const checkContainer = 'storage-check';
+
 /**
- * Writes the content of the node's `/srv` to `directory`: `pods/NAME.json` for each DaemonSet of a control plane named
- * `cloud`, and the address and certificates of its southbound database.
+ * Writes the content of the node's `/srv` to `directory`: `pods/NAME.json` for each DaemonSet and each check of a claim
+ * in a control plane named `cloud`, and the address and certificates of its southbound database.
  *
- * A static Pod cannot refer to a Secret, so each Secret volume becomes a host directory. The only other change is the
- * removal of the node selection.
+ * A static Pod cannot refer to other objects, so each Secret becomes a host directory, and each claim an NFS export of
+ * the node. The node selection is removed. A check uses the node's network, and has its database in `/srv/database`.
  */
-export async function writeStaticPods(directory: string): Promise<void> {
-  const cluster = await deployCloud();
-  const toHostVolume = (pod: string, { secret, ...volume }: V1Volume): V1Volume => {
+export async function writeStaticPods(directory: string, spec: object): Promise<void> {
+  const cluster = await deployCloud(spec);
+  const toStaticVolume = (pod: string, { secret, persistentVolumeClaim, ...volume }: V1Volume): V1Volume => {
+    if (persistentVolumeClaim)
+      return { ...volume, nfs: { server: '10.0.2.15', path: `/exports/${persistentVolumeClaim.claimName}` } };
     if (secret === undefined) return volume;
     const path = join('secrets', pod, volume.name);
     writeSecretVolume(cluster, secret, join(directory, path));
     return { ...volume, hostPath: { path: join('/srv', path) } };
   };
+  const list = (type: ResourceType) =>
+    cluster.world.api.store.list(type, namespace).map((workload) => {
+      const { template } = workload['spec'] as { template: Required<V1PodTemplateSpec> };
+      // The annotations hold the programs of the Pod.
+      const { annotations } = template.metadata;
+      return {
+        metadata: { name: workload.metadata.name.replace('cloud-', ''), namespace, annotations },
+        spec: template.spec,
+      };
+    });
+  const checks = list(Builtin.Deployment)
+    .map((pod) => ({ ...pod, spec: toCheckPod(pod.spec) }))
+    .filter((pod) => pod.spec.containers.length > 0);
   mkdirSync(join(directory, 'pods'));
-  for (const daemonSet of cluster.world.api.store.list(Builtin.DaemonSet, namespace)) {
-    const name = daemonSet.metadata.name.replace('cloud-', '');
-    const { template } = daemonSet['spec'] as { template: { spec: V1PodSpec } };
-    const volumes = template.spec.volumes?.map((volume) => toHostVolume(name, volume));
-    const spec = { ...template.spec, volumes, nodeSelector: undefined, affinity: undefined };
-    const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name, namespace }, spec };
-    writeFileSync(join(directory, 'pods', `${name}.json`), JSON.stringify(pod));
+  for (const { metadata, spec: template } of [...list(Builtin.DaemonSet), ...checks]) {
+    const volumes = template.volumes?.map((volume) => toStaticVolume(metadata.name, volume));
+    const podSpec = { ...template, volumes, nodeSelector: undefined, affinity: undefined };
+    const pod = { apiVersion: 'v1', kind: 'Pod', metadata, spec: podSpec };
+    writeFileSync(join(directory, 'pods', `${metadata.name}.json`), JSON.stringify(pod));
   }
   for (const id of ['transport', 'chassis'])
     writeSecretVolume(cluster, { secretName: `cloud-ovn-${id}` }, join(directory, 'secrets', id));
@@ -37,13 +53,27 @@ export async function writeStaticPods(directory: string): Promise<void> {
   writeFileSync(join(directory, 'southbound-address'), clusterIP);
 }
 
-async function deployCloud(): Promise<TestCluster> {
+function toCheckPod(pod: V1PodSpec): V1PodSpec {
+  const database = { name: 'database', mountPath: '/database' };
+  return {
+    ...pod,
+    hostNetwork: true,
+    initContainers: [],
+    securityContext: { ...pod.securityContext, sysctls: [] },
+    containers: pod.containers
+      .filter(({ name }) => name === checkContainer)
+      .map((container) => ({ ...container, volumeMounts: [...(container.volumeMounts ?? []), database] })),
+    volumes: [...(pod.volumes ?? []), { name: database.name, hostPath: { path: '/srv/database' } }],
+  };
+}
+
+async function deployCloud(spec: object): Promise<TestCluster> {
   // The certificates must be valid on the node, whose clock falls behind.
   const cluster = await createTestCluster({ epoch: Date.now() - 86_400_000 });
   const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
   await cluster.admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { labels } });
   const operator = await cluster.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
-  await cluster.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'kvm' } });
+  await cluster.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'kvm' }, ...spec });
   expect(await cluster.clock.advanceUntil(() => isReady(cluster.cr('OpenStackControlPlane', 'cloud')))).toBe(true);
   operator.kill();
   cluster.world.stop();

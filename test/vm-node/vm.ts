@@ -9,7 +9,8 @@ import { writeStaticPods } from './static-pods.ts';
 
 const nodeScript = 'cluster/vm/node.sh';
 
-type PodName = 'ovn-ovs' | 'ovn-controller' | 'nova-libvirt';
+/** The name of a workload, without the name of the control plane. */
+type PodName = `${'ovn' | 'nova' | 'cinder'}-${string}`;
 
 const control = (command: 'start' | 'stop'): void => void execFileSync(nodeScript, [command], { stdio: 'inherit' });
 
@@ -18,13 +19,13 @@ export function stopNode(): void {
   if (process.env['KEEP_NODE'] !== '1') control('stop');
 }
 
-/** Boots the VM, and copies the rendered Pods and the folder `files` to its `/srv`. */
-export async function startNode(): Promise<void> {
+/** Boots the VM, and copies the rendered Pods and the folder `files` to its `/srv`. `spec` extends the control plane. */
+export async function startNode(spec: object = {}): Promise<void> {
   stopNode();
   control('start');
   const directory = mkdtempSync(join(tmpdir(), 'vm-node-'));
   try {
-    await writeStaticPods(directory);
+    await writeStaticPods(directory, spec);
     cpSync(join(import.meta.dirname, 'files'), directory, { recursive: true });
     const input = execFileSync('tar', ['-cC', directory, '.'], { maxBuffer: 2 ** 26 });
     execFileSync(nodeScript, ['ssh', 'tar -xmC /srv'], { input });
@@ -48,7 +49,7 @@ export async function run(script: string): Promise<string> {
   return stdout.trim();
 }
 
-async function getPod(name: PodName): Promise<V1Pod | undefined> {
+export async function getPod(name: PodName): Promise<V1Pod | undefined> {
   const { items } = JSON.parse(await run('list_pods')) as Partial<V1PodList>;
   return items?.find(({ metadata }) => metadata?.name === `${name}-vm1`);
 }

@@ -31,6 +31,13 @@ delete_pod() {
 has_no_libvirt_container() { ! ctr -n k8s.io containers list | grep nova-libvirt; }
 list_pods() { { printf 'GET /pods HTTP/1.0\r\n\r\n' >&3; tail -n 1 <&3; } 3<>/dev/tcp/127.0.0.1/10255; }
 
+# Makes an image available to `chroot /mnt`.
+mount_image() {
+  ! mountpoint -q /mnt || return 0
+  ctr -n k8s.io images mount "$(ctr -n k8s.io images list -q "name~=$1")" /mnt
+  for path in /dev /proc /run /srv /tmp; do mount --bind $path /mnt$path; done
+}
+
 # --- Network ---
 
 # Runs a program of the OVN image outside any Pod.
@@ -38,10 +45,7 @@ ovn() { chroot /mnt "$@"; }
 
 # Starts the OVN databases and ovn-northd, with the address and the certificates that ovn-controller expects.
 start_ovn_central() {
-  if ! mountpoint -q /mnt; then
-    ctr -n k8s.io images mount "$(ctr -n k8s.io images list -q 'name~=ovn-northd')" /mnt
-    for path in /dev /proc /run /srv /tmp; do mount --bind $path /mnt$path; done
-  fi
+  mount_image ovn-northd
   mkdir -p /run/ovn
   ip address replace "$(</srv/southbound-address)/32" dev lo
   for db in nb sb; do [ -f /srv/$db.db ] || ovn ovsdb-tool create /srv/$db.db /usr/share/ovn/ovn-$db.ovsschema; done
@@ -154,8 +158,7 @@ virsh() { in_libvirt virsh --quiet "$@"; }
 define_domain() {
   printf '\xfb\xf4\xba\xf8\x03\xb0.\xee\xeb\xf7%500s\x55\xaa' '' >"$instances/$1.img"
   truncate -s 1M "$instances/$1.img"
-  sed "${2:-}; s/NAME/$1/g" /srv/domain.xml >"$instances/$1.xml"
-  virsh define "$instances/$1.xml"
+  sed "${2:-}; s/NAME/$1/g" /srv/domain.xml | virsh define /dev/stdin
 }
 has_console_grown() { [ "$(stat -c %s "$instances/$1.log")" -gt "$2" ]; }
 wait_for_console_output() { wait_until has_console_grown "$1" "$(stat -c %s "$instances/$1.log")"; }
@@ -200,3 +203,6 @@ define_secret() {
   virsh secret-define /run/libvirt/secret.xml
   printf %s "$2" | virsh secret-set-value "$1" --file /dev/stdin --plain
 }
+
+# shellcheck source=/dev/null
+. /srv/nfs.sh
