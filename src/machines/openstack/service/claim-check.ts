@@ -12,7 +12,7 @@ import {
   type AdditionalContainer,
 } from '../../resources/pods/pod-spec.ts';
 import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
-import { defineResult, selectByCode } from '../../resources/pods/result.ts';
+import { defineResult, selectByCode, type Failure } from '../../resources/pods/result.ts';
 import { deploymentVolume, type StorageSpec } from '../../resources/data/volume.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { withPrecondition, withReport, withVariant } from '../../resources/refinement.ts';
@@ -138,7 +138,9 @@ export function withClaimDiagnosis<Spec>(
     const claim = findClaim(scope.cr.spec);
     if (claim === undefined || health !== 'progressing') return undefined;
     const problems = describeProblems(scope, claim, workload.id);
-    const diagnosis = diagnoseCheck(scope, workload.id, ({ code }) => selectByCode(problems, code), name);
+    // A check that has recovered keeps its last result while another container of the Pod fails.
+    const describe = ({ code, container }: Failure) => (container.isReady ? undefined : selectByCode(problems, code));
+    const diagnosis = diagnoseCheck(scope, workload.id, describe, name);
     return diagnosis ?? diagnoseMount(scope, workload.id, claim);
   });
   const owned = withStoreOwner(diagnosed, name);

@@ -18,7 +18,8 @@ export interface CheckFailure extends Pick<ResourceObservation, 'reason' | 'mess
 }
 
 /**
- * Translates the result of a failing check Pod into a status. `id` is the ID of the workload. Returns undefined if no Pod is failing, or if `describe` does not know the result's code.
+ * Translates the result of a failing check Pod into a status. `id` is the ID of the workload. Returns undefined if
+ * no Pod is failing, or if `describe` does not know the result's code.
  */
 export function diagnoseCheck<Spec>(
   scope: RenderContext<Spec>,

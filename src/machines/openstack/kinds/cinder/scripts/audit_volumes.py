@@ -100,7 +100,9 @@ def compare_volume(volume: Any, image: Optional[Image], is_locked: bool, pools: 
     if image is None:
         if volume.status in STABLE_STATES or (volume.is_old and not volume.status.startswith("error")):
             remedy = f"Its data is lost. Delete its attachments, and run `openstack volume delete --force {volume.id}`."
-            yield Difference("volume", volume.id, "missing", f"The {place} {recorded_pool} has no image for it.", remedy)
+            yield Difference(
+                "volume", volume.id, "missing", f"The {place} {recorded_pool} has no image for it.", remedy
+            )
         return
     # cinder-volume sets a volume to `error` if the backup caught it while it was being created.
     if volume.status not in STABLE_STATES and (volume.is_old or is_locked or volume.status == "error"):

@@ -26,7 +26,9 @@ def check_store() -> None:
     # Cinder itself fills the file system up to the reserve.
     needed = store.count_unallocated() + reserve // 2 if any(store.data.iterdir()) else reserve + GIB
     if available < needed:
-        raise CheckError("full", f"The file system has {available / GIB:.1f} GiB free, and needs {needed / GIB:.1f} GiB")
+        raise CheckError(
+            "full", f"The file system has {available / GIB:.1f} GiB free, and needs {needed / GIB:.1f} GiB"
+        )
 
 
 sys.exit(run_claim_checks(store.root, check_store))

@@ -102,7 +102,9 @@ class Store:
             sizes = {each: maximum for each, (maximum, _) in self.measure_files().items()}
             growth = size - sizes.get(name, 0)
             if growth > (free := self.count_free()) and not is_forced:
-                raise StoreError(f"The claim {self.claim} has room for {free / GIB:.1f} GiB, not {growth / GIB:.1f} GiB")
+                raise StoreError(
+                    f"The claim {self.claim} has room for {free / GIB:.1f} GiB, not {growth / GIB:.1f} GiB"
+                )
             if growth > 0:
                 recorded = {each: value for each, value in self.read_ledger().items() if each in sizes}
                 write_atomically(self.ledger, json.dumps({**recorded, name: size}))

@@ -11,7 +11,9 @@ def apply(encrypting: str, others: str) -> None:
     """Both arguments are comma-separated names of backends."""
     get_key = create_volume.ExtractVolumeRequestTask._get_encryption_key_id
 
-    def get_encryption_key_id(self: Any, key_manager: Any, context: Any, type_id: str, *args: Any, **kwargs: Any) -> Any:
+    def get_encryption_key_id(
+        self: Any, key_manager: Any, context: Any, type_id: str, *args: Any, **kwargs: Any
+    ) -> Any:
         if volume_types.is_encrypted(context, type_id):
             backend = volume_types.get_volume_type_extra_specs(type_id).get("volume_backend_name")
             if not encrypting or backend in others.split(","):

@@ -32,7 +32,6 @@ from claim_files import (
 )
 from claim_store import GIB, Store, get_format, get_virtual_size, is_written_by_guest, write_atomically
 
-
 store = Store(os.environ["CLAIM"])
 location = {"provider_location": EXPORT_PREFIX + store.claim}
 fetch_image = image_utils.fetch
