@@ -18,6 +18,7 @@ boot() {   # runs inside the server's namespaces
   ip addr add 198.51.100.10/24 dev eth0
   ip -n outside addr add 198.51.100.1/24 dev eth0
   ip -n outside link set eth0 up
+  ip -n outside route add "$pod_cidr" via 198.51.100.10
   ip route add default via 198.51.100.1
   echo 'nameserver 198.51.100.1' >/run/resolv.conf
   printf '127.0.0.1 localhost\n198.51.100.10 %s\n' "$(hostname)" >/run/hosts
@@ -27,6 +28,9 @@ boot() {   # runs inside the server's namespaces
   mount --bind "$dir/node" "$node_home"
   mount --bind "$dir/clusters" "$clusters"
   "$here/node-start.sh" "$@"
+  # Like a physical interface, the bridge with the address of the node needs a carrier even without Pods.
+  ip link add carrier0 master "$bridge" up type veth peer name carrier1
+  ip link set carrier1 up
   touch /run/booted
   sleep infinity & wait   # as PID 1, also reap orphaned processes
 }

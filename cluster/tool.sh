@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Usage: tool.sh helm|registry|kube-score|kstatus|kube-router|cert-manager|traefik|weed|mysqld|rabbitmq-server|kube-apiserver
+# Usage: tool.sh helm|registry|kube-score|kstatus|kube-router|cert-manager|traefik|weed|mysqld|tofu|terraform-provider-openstack|rabbitmq-server|kube-apiserver
 # Prints the path of a cached tool. Installs a missing tool from conda-forge, or builds it from its pinned module in go/.
 . "$(dirname "$0")/env.sh"
 name=${1:?usage: tool.sh NAME}
 
 declare -A conda_packages=([helm]=kubernetes-helm=4.2.0 [traefik]=traefik=3.7.1 [weed]=seaweedfs=4.18 [mysqld]=mysql-server=8.4.2
-  [rabbitmq-server]=rabbitmq-server=4.2.5
+  [rabbitmq-server]=rabbitmq-server=4.2.5 [tofu]=opentofu=1.11.5
   [kube-apiserver]=kubernetes-server=1.31.4)   # the oldest supported version
 if [ -v "conda_packages[$name]" ]; then
   prefix=$oso_home/${conda_packages[$name]/=//}

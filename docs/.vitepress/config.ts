@@ -54,7 +54,8 @@ export default defineConfig({
         collapsed: false,
         items: [
           page('Try the operator without a cluster', '/tutorials/sandbox'),
-          page('Run OpenStack with one command', '/tutorials/quickstart'),
+          page('Run instances on one server', '/tutorials/one-server'),
+          page('Try the OpenStack APIs with one command', '/tutorials/quickstart'),
           page('Deploy your first control plane', '/tutorials/first-control-plane'),
           page('Deploy a cloud and log in to an instance', '/tutorials/deploy-a-cloud'),
           page('Diagnose a failure', '/tutorials/diagnose-a-failure'),

@@ -45,7 +45,7 @@ function runTests(files: readonly string[], env: NodeJS.ProcessEnv): boolean {
 }
 
 const { onPods = [], others = [] } = Object.groupBy(selectTests(listChangedFiles()), (test) =>
-  /^test\/(e2e|vm-node)\//.test(test) ? 'onPods' : 'others',
+  /^test\/(e2e|vm-node|one-server)\//.test(test) ? 'onPods' : 'others',
 );
 const endToEnd = values['no-e2e'] ? [] : onPods;
 for (const test of [...others, ...endToEnd]) console.log(test);

@@ -9,7 +9,7 @@ import { collectReferences } from './references.ts';
 import { subjects } from './subjects.ts';
 
 /** Returns true if the test takes so long that only `subjects` and a change of its own code select it. */
-const isExpensive = (test: string): boolean => /^test\/(e2e|vm-node)\/|\.mutation\.test\.ts$/.test(test);
+const isExpensive = (test: string): boolean => /^test\/(e2e|vm-node|one-server)\/|\.mutation\.test\.ts$/.test(test);
 
 const isTestCode = (path: string): boolean => path.startsWith('test/') || path.endsWith('.test.ts');
 

@@ -89,7 +89,7 @@ export const subjects: readonly (readonly [sources: string, ...tests: string[]])
   // Installation and documentation
   ['{charts,config}/**', 'helm-chart/*', 'manifest-scans/*', 'api-server/admission-policy', 'e2e/install/install'],
   ['{scripts/monitoring,config/monitoring}/**', 'monitoring/*'],
-  ['src/{entry/quickstart.ts,tools/quickstart/**}', '{compatibility,kubectl}/quickstart'],
+  ['src/{entry/quickstart.ts,tools/quickstart/**}', '{compatibility,kubectl,one-server}/quickstart'],
   ['{package.json,scripts/{build*,prepare}.ts,src/entry/main.ts,src/entry/distribution.ts}', 'package/*'],
   ['samples/**', 'kubectl/control-plane', 'operator-upgrade/upgrade'],
   ['docs/{configure,operate,secure}/**', 'kubectl/how-to-configure', 'programs/documented-commands'],

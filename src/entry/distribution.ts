@@ -13,7 +13,7 @@ interface Distribution {
   readonly pluginDirectory: string;
   readonly logDirectory: string;
   /** What the user types. `flagSeparator` stands between a command and its flags. */
-  readonly commands: Readonly<Record<'sandbox' | 'quickstart' | 'removeQuickstart', string>>;
+  readonly commands: Readonly<Record<'sandbox' | 'quickstart' | 'serverQuickstart' | 'removeQuickstart', string>>;
   readonly flagSeparator: string;
 }
 
@@ -27,7 +27,12 @@ const clone: Distribution = {
   planner: join(projectRoot, 'src/entry/plan.ts'),
   pluginDirectory: join(projectRoot, 'bin'),
   logDirectory: join(projectRoot, 'dist'),
-  commands: { sandbox: 'npm start', quickstart: 'npm run quickstart', removeQuickstart: 'npm run quickstart:remove' },
+  commands: {
+    sandbox: 'npm start',
+    quickstart: 'npm run quickstart',
+    serverQuickstart: 'npm run quickstart:server',
+    removeQuickstart: 'npm run quickstart:remove',
+  },
   flagSeparator: ' --',
 };
 
@@ -40,6 +45,7 @@ const npmPackage: Distribution = {
   commands: {
     sandbox: 'openstack-operator sandbox',
     quickstart: 'openstack-operator quickstart',
+    serverQuickstart: 'openstack-operator quickstart server',
     removeQuickstart: 'openstack-operator quickstart remove',
   },
   flagSeparator: '',

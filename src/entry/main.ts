@@ -22,7 +22,7 @@ function addProgram(name: string, description: string, load: () => Promise<unkno
 addProgram('sandbox', 'Run the operator against a simulated cluster.', () => import('./sandbox.ts'));
 addProgram(
   'quickstart',
-  "Deploy a minimal cloud in the current cluster. To delete it, run 'quickstart remove'.",
+  "Deploy a minimal cloud in the current cluster. For one with instances, run 'quickstart server'. To delete either, run 'quickstart remove'.",
   () => import('./quickstart.ts'),
 );
 addProgram('run', 'Run the operator on this computer.', () => import(pathToFileURL(distribution.operator).href));

@@ -25,7 +25,7 @@ import { formatAdvice, formatTimeWithAge } from './format.ts';
  */
 export async function listWithStaleness<Kind extends KindOutline>(
   client: KubeClient,
-  { kinds, clock }: CliEnvironment<Kind>,
+  { kinds, clock }: Pick<CliEnvironment<Kind>, 'kinds' | 'clock'>,
   namespace: string | undefined,
 ): Promise<{
   readonly all: readonly ResourceEntry<Kind>[];

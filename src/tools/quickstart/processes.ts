@@ -9,7 +9,12 @@ import { distribution } from '../../entry/distribution.ts';
 export const operatorLog: string = join(distribution.logDirectory, 'quickstart.log');
 
 /** Resolves to true if the process succeeds. If `signal` aborts, it stops the process, waits for its exit and throws. */
-async function runProcess(command: string, args: readonly string[], signal: AbortSignal, options: SpawnOptions) {
+export async function runProcess(
+  command: string,
+  args: readonly string[],
+  signal: AbortSignal,
+  options: SpawnOptions,
+): Promise<boolean> {
   signal.throwIfAborted();
   const child = spawn(command, args, options);
   const stop = (): void => void child.kill();

@@ -16,7 +16,7 @@ import { loadResources } from '../resources.ts';
 import { formatYaml } from '../../manifests/format.ts';
 import { adminUserIdentity } from './verify/admin-pod.ts';
 
-type Keystone = StoredResource<
+export type Keystone = StoredResource<
   KeystoneSpec & TlsSpec,
   CertificateStatus & { readonly apiEndpoint: string; readonly publicEndpoint: string }
 >;
@@ -103,12 +103,16 @@ function requestCAFile({ cli }: CommandContext, cloud: string, { metadata, statu
  * Saves the CAs of the APIs if external clients see their certificates, and returns the path. openstacksdk accepts a CA
  * only as a file. The name depends on the content, so that clouds with the same name do not overwrite each other's CA.
  */
-function saveCAFile({ cli }: CommandContext, cloud: string, { spec, status }: Keystone): string | undefined {
-  if (spec?.tls?.passthrough !== true) return undefined;
-  const bundle = mergePemBundles(status?.certificate?.caBundle, spec.tls.caBundle, spec.tls.nextCABundle);
+function saveCAFile({ cli }: CommandContext, cloud: string, keystone: Keystone): string | undefined {
+  if (keystone.spec?.tls?.passthrough !== true) return undefined;
+  const bundle = readApiCABundle(keystone);
   const path = cli.saveClientFile(`${cloud}-${hash('sha256', bundle).slice(0, 12)}.crt`, bundle);
   cli.printError(sanitizeForTerminal(`Saved the CA of the APIs as ${path}. The generated clouds.yaml refers to it.\n`));
   return path;
+}
+
+export function readApiCABundle({ spec, status }: Keystone): string {
+  return mergePemBundles(status?.certificate?.caBundle, spec?.tls?.caBundle, spec?.tls?.nextCABundle);
 }
 
 /**

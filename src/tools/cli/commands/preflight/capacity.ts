@@ -1,13 +1,22 @@
-/** Checks that the nodes have room for the Deployments and StatefulSets of a cloud. */
+/** Checks that the nodes have room for the workloads of a cloud, and for its largest Job. */
 import type { KubeClient } from '../../../../kube/client.ts';
 import { findMisfit, sumPodRequests, type Misfit, type PodPlacement, type Node } from '../../../../kube/node-fit.ts';
-import { Builtin, ofType, type Deployment, type KubeObject, type StatefulSet } from '../../../../kube/object.ts';
+import {
+  Builtin,
+  ofType,
+  type DaemonSet,
+  type Deployment,
+  type Job,
+  type KubeObject,
+  type StatefulSet,
+} from '../../../../kube/object.ts';
 import { formatBytes, parseQuantity } from '../../../../kube/quantity.ts';
 import { hasTerminalPhase } from '../../../../machines/resources/pods/pods.ts';
 import { isNodeReady, matchesLabelSelector } from './objects.ts';
 import { failed, formatNames, passed, type Finding } from './result.ts';
 
 type Replicated = Deployment | StatefulSet;
+type Workload = Replicated | DaemonSet;
 
 const remedies: Record<Misfit['field'], string> = {
   nodeSelector: 'Correct nodeSelector in the manifest, or label the nodes.',
@@ -20,7 +29,7 @@ const remedies: Record<Misfit['field'], string> = {
 const resourceNames = ['cpu', 'memory', 'pods'] as const;
 type Amounts = Record<(typeof resourceNames)[number], number>;
 
-const podOf = ({ spec }: Replicated): PodPlacement => spec?.template.spec ?? {};
+const podOf = ({ spec }: Workload | Job): PodPlacement => spec?.template.spec ?? {};
 const replicasOf = ({ spec }: Replicated): number => spec?.replicas ?? 1;
 const requestOf = (pod: PodPlacement, name: string): number => (name === 'pods' ? 1 : (sumPodRequests(pod)[name] ?? 0));
 const allocatableOf = ({ status }: Node, name: string): number => parseQuantity(status?.allocatable?.[name]) ?? 0;
@@ -37,13 +46,15 @@ export async function checkCapacity(client: KubeClient, objects: readonly KubeOb
     (object) => ofType(Builtin.Deployment, object) ?? ofType(Builtin.StatefulSet, object) ?? [],
   );
   if (workloads.length === 0) return [];
+  const agents = objects.flatMap((object) => ofType(Builtin.DaemonSet, object) ?? []);
+  const jobs = objects.flatMap((object) => ofType(Builtin.Job, object) ?? []);
   const { items: allNodes } = await client.list(Builtin.Node);
   const lasting = reportMisfits(workloads, allNodes, '');
   if (lasting.length > 0) return lasting;
   const nodes = await subtractOtherPods(
     client,
     allNodes.filter((node) => isNodeReady(node) && node.spec?.unschedulable !== true),
-    workloads,
+    [...workloads, ...agents],
   );
   const current = reportMisfits(
     workloads,
@@ -59,13 +70,20 @@ export async function checkCapacity(client: KubeClient, objects: readonly KubeOb
   }));
   const compare = (available: ReadonlySet<Node>): Finding => {
     const confined = placements.filter(({ pool }) => pool.every((node) => available.has(node)));
-    const needed = sumAmounts(
-      confined,
-      ({ workload }, name) => replicasOf(workload) * requestOf(podOf(workload), name),
-    );
+    const pods = [
+      ...confined.flatMap(({ workload }) => Array<PodPlacement>(replicasOf(workload)).fill(podOf(workload))),
+      ...[...available].flatMap((node) => agents.map(podOf).filter((pod) => findMisfit(pod, [node]) === undefined)),
+      // Jobs can run one after the other, but the cloud never becomes Ready if one of them does not fit.
+      ...jobs
+        .map(podOf)
+        .filter((pod) => nodes.every((node) => available.has(node) || findMisfit(pod, [node]) !== undefined))
+        .toSorted((a, b) => requestOf(b, 'cpu') - requestOf(a, 'cpu'))
+        .slice(0, 1),
+    ];
+    const needed = sumAmounts(pods, requestOf);
     const free = sumAmounts([...available], allocatableOf);
     const names = formatNames([...available].map(({ metadata }) => metadata.name));
-    const message = `The workloads need ${formatAmounts(needed)}. Their nodes (${names}) have room for ${formatAmounts(free)}.`;
+    const message = `The workloads and the largest Job need ${formatAmounts(needed)}. Their nodes (${names}) have room for ${formatAmounts(free)}.`;
     return resourceNames.every((name) => needed[name] <= free[name])
       ? passed(message)
       : failed(message, remedies.resources);
@@ -91,7 +109,7 @@ function reportMisfits(workloads: readonly Replicated[], nodes: readonly Node[],
 async function subtractOtherPods(
   client: KubeClient,
   nodes: readonly Node[],
-  workloads: readonly Replicated[],
+  workloads: readonly Workload[],
 ): Promise<Node[]> {
   const isOwn = ({ metadata: { namespace, labels } }: KubeObject): boolean =>
     workloads.some(

@@ -122,12 +122,12 @@ export async function checkNamespace(
 }
 
 const admissionApi = { group: 'admissionregistration.k8s.io', version: 'v1', namespaced: false };
-const AdmissionPolicy: ResourceType<ApiObject<'ValidatingAdmissionPolicy', V1ValidatingAdmissionPolicy>> = {
+export const AdmissionPolicy: ResourceType<ApiObject<'ValidatingAdmissionPolicy', V1ValidatingAdmissionPolicy>> = {
   ...admissionApi,
   kind: 'ValidatingAdmissionPolicy',
   plural: 'validatingadmissionpolicies',
 };
-const AdmissionBinding: ResourceType<
+export const AdmissionBinding: ResourceType<
   ApiObject<'ValidatingAdmissionPolicyBinding', V1ValidatingAdmissionPolicyBinding>
 > = {
   ...admissionApi,

@@ -1,5 +1,5 @@
 /** Finds the objects that manifests result in, by deploying them in a simulated cluster that lacks nothing. */
-import { Builtin, type KubeObject } from '../../../../kube/object.ts';
+import { Builtin, ofType, type KubeObject } from '../../../../kube/object.ts';
 import type { KindDefinition } from '../../../../machines/engine/kind.ts';
 import { createEmptyCopy, type CopyOptions } from '../../../plan/cluster-copy.ts';
 import { describeObject } from '../../../plan/manifests.ts';
@@ -12,6 +12,15 @@ export interface RenderedCloud {
   readonly objects: readonly KubeObject[];
   /** Reports whether the simulation completed. If it did not, `objects` is incomplete. */
   readonly findings: readonly Finding[];
+}
+
+/** The operator can bind a Deployment to one node, such as that of a local volume. The cluster has other node names. */
+function withoutNodeNames(object: KubeObject, names: ReadonlySet<string>): KubeObject {
+  const deployment = structuredClone(ofType(Builtin.Deployment, object));
+  const pod = deployment?.spec?.template.spec;
+  if (deployment === undefined || pod?.nodeSelector === undefined) return object;
+  pod.nodeSelector = Object.fromEntries(Object.entries(pod.nodeSelector).filter(([, value]) => !names.has(value)));
+  return deployment;
 }
 
 /** @throws PlanError if a manifest is invalid. */
@@ -41,10 +50,12 @@ export async function renderCloud(
           'Correct the manifest, and include all custom resources that it depends on. For custom images, use --operator-flags.',
         ),
       );
+    const assumedNodes = new Set(simulation.world.api.store.list(Builtin.Node).map(({ metadata }) => metadata.name));
     return {
       objects: simulation
         .listObjects()
         .filter(({ kind }) => kind !== 'Secret')
+        .map((object) => withoutNodeNames(object, assumedNodes))
         .toSorted((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1)),
       findings: orPassed(problems, 'The custom resources are valid and become Ready in a simulation.'),
     };
