@@ -5,6 +5,7 @@
  *
  * Options: `--rounds 3`, `--clouds 20` and `--on`, which is `api` (a real API server with simulated nodes), `sandbox`
  * (as in `npm start`), `node` (a real node, which requires root), `nodes` (300 simulated compute nodes),
+ * `server` (a deployment and a reboot on a simulated server, which requires root),
  * `growth` (the reconciles for 100 new nodes), `keystones` (the idle operator and 20 Keystones on a real API server),
  * `simulation` (a deployment and an upgrade on virtual time),
  * `cost` (the reference cloud on a real node), `supervision` (idle Galera, HAProxy and OVN database Pods),
@@ -135,6 +136,15 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
       'overview: ms to first render': /^\/: ([\d.]+) ms/m,
       'resource list: ms to first render': /^\/resources: ([\d.]+) ms/m,
       'compressed assets: kB': /^compressed assets: ([\d.]+) kB/m,
+    },
+  },
+  server: {
+    args: (folder) => ['bench/server.ts', '--checkout', folder],
+    metrics: {
+      'deployment: s until Ready': /^deployment: Ready after (\d+)/m,
+      'deployment: CPU-s of the Pods': /^deployment: .* (\d+) CPU-s/m,
+      'reboot: s until Ready': /^reboot: Ready after (\d+)/m,
+      'reboot: CPU-s of the Pods': /^reboot: .* (\d+) CPU-s/m,
     },
   },
   node: {
