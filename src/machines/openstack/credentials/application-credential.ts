@@ -1,5 +1,6 @@
-import { changedJobInputs, isJobRunInvalidated } from '../../engine/checkpoint.ts';
+import { changedJobInputs, isInvalidatedForNewData, isJobRunInvalidated, stripInvalidationMarker } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { ApiEndpointSpec } from '../clients/api.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
 import {
   applicationCredentialSecretId,
@@ -40,9 +41,14 @@ export const keystoneCredential = ({
     const { jobs } = scope.checkpoint;
     // Include the `endpoint-create` Job's inputs, so that each run of that Job recreates the credential. The Job can
     // remove a role from the user, and Keystone then deletes all of the user's application credentials.
-    const { password: login = '', ...endpointInputs } = jobs['endpoint-create'] ?? {};
-    if (hasKeystoneUser(scope, keystone))
-      return { ...endpointInputs, login, data: keystoneDataEntry.read(scope.checkpoint) ?? '' };
+    const registration = stripInvalidationMarker(jobs['endpoint-create'] ?? {});
+    const { password: login = '', public: _, ...endpointInputs } = registration;
+    // The public URL does not affect the user, so this input keeps the value of the first run.
+    const lastGrant = jobs[`${id}-grant`];
+    const { public: url } = lastGrant ?? registration;
+    const data = keystoneDataEntry.read(scope.checkpoint) ?? '';
+    if (hasKeystoneUser(scope, keystone, lastGrant !== undefined && !isJobRunInvalidated(lastGrant)))
+      return { ...endpointInputs, ...(url !== undefined && { public: url }), login, data };
     const involvedObject = { kind: 'Job', name: managedResourceName(scope, 'endpoint-create') };
     const message = `The ${noun} cannot be created until Job/${involvedObject.name} has completed`;
     return { blocked: { reason: 'Waiting', message, involvedObject } };
@@ -71,15 +77,17 @@ export const keystoneCredential = ({
 
 /**
  * Returns true if the service user exists in this Keystone with the current password. The result is based on the last
- * recorded `endpoint-create` Job.
+ * recorded `endpoint-create` Job. If the credential `isGranted`, that record stays usable while the Job registers a new
+ * public URL.
  */
-function hasKeystoneUser(scope: RenderContext<unknown>, keystone: string): boolean {
+function hasKeystoneUser(scope: RenderContext<unknown>, keystone: string, isGranted: boolean): boolean {
   const lastRun = scope.checkpoint.jobs['endpoint-create'];
   const password =
     secretDigest(scope, { secret: managedResourceName(scope, 'service-password'), key: 'password' }) ?? '';
+  if (lastRun === undefined || isInvalidatedForNewData(lastRun)) return false;
+  const isChangingUrl = isGranted && lastRun['public'] !== (scope.cr.spec as ApiEndpointSpec).publicEndpoint;
   return (
-    lastRun !== undefined &&
-    !isJobRunInvalidated(lastRun) &&
+    (isChangingUrl || !isJobRunInvalidated(lastRun)) &&
     changedJobInputs(lastRun, { ...lastRun, keystone, password }).length === 0
   );
 }
