@@ -10,6 +10,8 @@ import time
 from typing import Any, Optional
 from urllib.parse import parse_qsl
 
+import pods.without_profiler
+
 from keystoneauth1 import exceptions
 from keystoneauth1.identity import v3
 from keystoneauth1.session import Session
@@ -69,6 +71,8 @@ class Keystone:
     def __init__(self, url: str, password: str, user: str = "admin", project: str = "admin") -> None:
         self.url = url
         self.session = create_session(url, user, password, project)
+        # The users that this client has created with a password and the exemptions. A test login would hash it again.
+        self.new_users: set[str] = set()
         authenticate(self.session)
 
     def request(self, method: str, path: str, **body: Any) -> Any:
@@ -91,7 +95,10 @@ class Keystone:
         found = self.find_one(kind, query)
         if found is None:
             print("Created", kind, query)
-            return self.request("POST", f"/{kind}s", **{kind: body})[kind]
+            created = self.request("POST", f"/{kind}s", **{kind: body})[kind]
+            if "password" in body and POLICY_EXEMPTIONS.items() <= body.get("options", {}).items():
+                self.new_users.add(created["id"])
+            return created
         changes = {name: value for name, value in body.items() if name in found and found[name] != value}
         if changes:
             print("Updated", kind, query, sorted(changes))
@@ -112,12 +119,14 @@ class Keystone:
             sys.exit(f"Keystone has no role '{role_name}'")
         self.request("PUT", f"{scope_path}/users/{user['id']}/roles/{role['id']}")
 
-    def ensure_password(self, user: Any, password: str, session: Session) -> None:
+    def ensure_password(self, user: Any, password: str, session: Session, options: Any = POLICY_EXEMPTIONS) -> None:
         """Sets the password if `session` cannot log in with it. Setting it revokes all tokens of the user."""
+        if user["id"] in self.new_users:
+            return
         try:
             authenticate(session)
         except exceptions.Unauthorized:
-            self.request("PATCH", f"/users/{user['id']}", user={"password": password, "options": POLICY_EXEMPTIONS})
+            self.request("PATCH", f"/users/{user['id']}", user={"password": password, "options": options})
             print("Updated the password of user", user["name"])
 
     def ensure_application_credential(self, name: str, secret: str, access_rules: Optional[list[Any]] = None) -> None:

@@ -35,7 +35,7 @@ it.each(everyNthInGate(2, oldestAndNewestRelease, 1))(
       const command = [
         python,
         hostProgram(program, (text) => text.replace('/dev/termination-log', message)),
-        ...config,
+        ...config.slice(1),
       ];
       const { code, stderr } = await runSubprocess(command, '', { CELL: 'cell1' });
       expect(code, stderr).toBe(0);

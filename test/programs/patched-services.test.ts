@@ -56,6 +56,18 @@ with unittest.mock.patch.multiple(service, db=unittest.mock.DEFAULT, rpc=unittes
     share.stop()
 os._exit(0)`;
 
+/** Prints how often openstacksdk was asked for Placement, which is down at the first request, and the error if any. */
+const startBeforePlacement = (patch: string) => `import nova.cmd.compute, nova.objects; nova.objects.register_all()
+${patchSource(patch)}
+import nova.compute.manager, openstack.exceptions, os, unittest.mock
+from nova.scheduler.client import report
+results = [openstack.exceptions.NotSupported("down"), unittest.mock.Mock()]
+with unittest.mock.patch("nova.utils.get_sdk_adapter", side_effect=results) as connect:
+    try: report.SchedulerReportClient()
+    except Exception as error: print(type(error).__name__)
+print(connect.call_count, flush=True)
+os._exit(0)`;
+
 const patchesOf = (kind: string) => services.find(({ type }) => type.kind === kind)?.service.patches ?? [];
 
 const resultsIn = (log: string): Record<string, string> =>
@@ -85,6 +97,24 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     const program = `${programSource(relaxedGc)}${patchSource(...names)}${stopManilaDuringRequest}`;
     const { stdout, stderr } = await runSubprocess([pythonPathForRelease(release), '-c', program], '');
     expect(stdout, stderr).toBe(expected);
+  });
+
+  it.each([
+    ['nova-await-services', '2\n'],
+    ['nova-defer-placement', 'DiscoveryFailure\n1\n'],
+  ])('starts Nova before Placement with the patch %s', async (name, expected) => {
+    const program = programSource(relaxedGc) + startBeforePlacement(name);
+    const { stdout, stderr } = await runSubprocess([pythonPathForRelease(release), '-c', program], '');
+    expect(stdout, stderr).toBe(expected);
+  });
+
+  it('builds the same index of entry points as stevedore', async () => {
+    const program = `from stevedore import _cache
+build = _cache._build_cacheable_data
+${patchSource('entry-point-index')}
+print(build is _cache._build_cacheable_data, build()["groups"] == _cache._build_cacheable_data()["groups"])`;
+    const { stdout, stderr } = await runSubprocess([pythonPathForRelease(release), '-c', program], '');
+    expect(stdout, stderr).toBe('False True\n');
   });
 
   it.each(services.map(({ type }) => type.kind))('passes the image check of %s', async (kind) => {

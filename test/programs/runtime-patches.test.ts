@@ -44,6 +44,7 @@ describe('the list of patches', () => {
       'oidc_callback.py: ThreadingHTTPServer.request_queue_size',
       'smoke_test.py: connection.session.request',
       'uwsgi_shutdown.py: uwsgi.atexit',
+      "without_profiler.py: sys.modules['osprofiler']",
     ]);
   });
 

@@ -3,7 +3,7 @@
 /** The programs that check or prepare rows in the databases of the services, with the real packages of each release. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
 import { neutron } from '../../src/machines/openstack/kinds/neutron/index.ts';
@@ -15,6 +15,14 @@ import { MariaDBTestServer } from './mariadb-server.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { prepareServiceJobs } from './schema-job.ts';
 import { patchSource } from '../support/patches.ts';
+import { hostProgram } from '../support/programs.ts';
+import { pythonProgram } from '../../src/machines/engine/asset.ts';
+import { novaConfigPath } from '../../src/machines/openstack/kinds/nova/config.ts';
+
+const discoverHosts = pythonProgram(
+  import.meta.url,
+  '../../src/machines/openstack/kinds/nova/scripts/discover_hosts.py',
+);
 
 const pem = (await createTestCa()).certificate;
 
@@ -112,6 +120,27 @@ describe.each(byTier({ gate: releases.slice(-1), nightly: releases }))('OpenStac
         expect(urls.join()).not.toMatch(/127\.|svc|secret|ssl/);
       },
     );
+
+    it('maps new and returned hosts so that nova-manage finds them, and names a host that never registers', async () => {
+      const python = pythonPathForRelease(release);
+      const [uuid = ''] = await cloud.query("SELECT uuid FROM cell_mappings WHERE name = 'cell1'", '_api');
+      await cloud.query(`INSERT INTO compute_nodes (uuid, host, mapped, deleted)
+        VALUES (UUID(), 'new', 0, 0), (UUID(), 'returned', 1, 0), (UUID(), 'removed', 0, 7)`);
+      onTestFinished(async () => {
+        await cloud.query('DELETE FROM compute_nodes');
+      });
+      const run = (...command: string[]) => cloud.runJob('cell-setup', {}, () => command);
+      const discover = (hosts: string) =>
+        run('env', `CELL_UUID=${uuid}`, `HOSTS=${hosts}`, python, hostProgram(discoverHosts), novaConfigPath, '0');
+
+      expectSuccess(await discover('returned'));
+      expect(await discover('new removed')).toMatchObject({ code: 1, stderr: expect.stringMatching(/: removed\n$/) });
+
+      const manage = ['env', 'OS_DEFAULT__TRANSPORT_URL=fake://a:b@broker:1/', join(dirname(python), 'nova-manage')];
+      const { stdout } = await run(...manage, 'cell_v2', 'list_hosts', '--cell_uuid', uuid);
+      expect(stdout.match(/new|returned|removed/g)?.toSorted()).toEqual(['new', 'returned']);
+      expect(await cloud.query('SELECT host FROM compute_nodes WHERE mapped = 0')).toEqual(['removed']);
+    });
 
     it('starts on a reinstalled node with the same identity, once the node has no instances', async () => {
       const state = mkdtempSync(join(server.folder, 'state-'));

@@ -3,13 +3,9 @@
 # The state is in these files in $STATE:
 #   tables/DATABASE  Exists if the schema of the database was migrated.
 #   cells            One line per cell: name|uuid|transport_url|database_connection
-#   registered       Compute hosts that have registered with Nova.
-#   mapped           Compute hosts that are mapped to the cell.
-#   returned         Compute hosts that were deregistered and have registered again.
 [ "$1 $2" = '--config-file /etc/nova/nova.conf' ] || { echo "Unexpected configuration: $*"; exit 1; }
 shift 2
-touch "$STATE/cells" "$STATE/mapped"
-border=+-------+--------------------------------------+
+touch "$STATE/cells"
 
 # option NAME ARGUMENT...: prints the value of the option NAME.
 option() {
@@ -27,17 +23,5 @@ case "$1 $2" in
     [ -f "$STATE/tables/nova_api" ] || { echo "Table 'nova_api.cell_mappings' doesn't exist"; exit 1; }
     if grep -q '^cell0|' "$STATE/cells"; then echo 'Cell0 is already setup'; exit 0; fi
     echo "cell0|00000000-0000-0000-0000-000000000000|none:///|$(option --database_connection "$@")" >>"$STATE/cells";;
-  'cell_v2 discover_hosts')
-    grep -qF "|$(option --cell_uuid "$@")|" "$STATE/cells" || { echo 'Cell not found.'; exit 1; }
-    touch "$STATE/returned"
-    case "$*" in
-      *' --by-service') cp "$STATE/registered" "$STATE/mapped";;
-      *) grep -vxFf "$STATE/returned" "$STATE/registered" >"$STATE/mapped" || :;;
-    esac;;
-  'cell_v2 list_hosts')
-    uuid=$(option --cell_uuid "$@")
-    echo "$border"; echo '| Cell Name | Cell UUID | Hostname |'; echo "$border"
-    awk -v uuid="$uuid" '{ printf "| cell1 | %s | %s |\n", uuid, $1 }' "$STATE/mapped"
-    echo "$border";;
   *) echo "Unknown command: $*"; exit 1;;
 esac

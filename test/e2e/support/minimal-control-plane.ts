@@ -38,7 +38,6 @@ export const expectedJobNames = [
   'monitor-account',
   'nova-cell-setup',
   'nova-discover-hosts',
-  'nova-online-migrations',
 ]
   .map((suffix) => `${controlPlaneName}-${suffix}`)
   .toSorted();

@@ -1,4 +1,9 @@
-import { changedJobInputs, isInvalidatedForNewData, isJobRunInvalidated, stripInvalidationMarker } from '../../engine/checkpoint.ts';
+import {
+  changedJobInputs,
+  isInvalidatedForNewData,
+  isJobRunInvalidated,
+  stripInvalidationMarker,
+} from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { ApiEndpointSpec } from '../clients/api.ts';
 import { secretDigest } from '../../resources/data/secret.ts';

@@ -1,3 +1,4 @@
+import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import {
   invalidateJobRun,
@@ -30,6 +31,7 @@ import {
   type RollbackSupport,
 } from '../upgrade/releases.ts';
 import { omitCacheClientMounts } from '../clients/cache.ts';
+import { quickStartEnv } from '../patches/load.ts';
 import { withGates } from '../../engine/gate.ts';
 import { backupGate } from './backup-wait.ts';
 import type { Observation } from '../../engine/observation.ts';
@@ -37,11 +39,15 @@ import { withReport, skipWhile, withPrecondition } from '../../resources/refinem
 import { getLiveJob, readJobInputs, isJobOwned } from '../../resources/jobs/live-job.ts';
 import { attemptPhase } from '../../resources/jobs/job-phase.ts';
 import { isBlocked, type BlockedResult } from '../../resources/jobs/job-options.ts';
+import { defineResult } from '../../resources/pods/result.ts';
 import { warning } from '../../engine/status/problem.ts';
 
 const id = 'db-sync';
 export const dbSyncJobId = id;
 export const contractJobId = 'db-contract';
+
+/** The db-sync Job reports this result if all databases of the service were empty. */
+export const newSchemaResult = defineResult({ isNewSchema: z.literal(true) });
 
 /**
  * A phase of a two-phase schema migration. `expand` runs before the Pods are upgraded, and `contract` runs afterwards.
@@ -106,16 +112,17 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
       const isSameRelease = !isUpgrade(scope);
       const phase = !isSameRelease && hasContractMigration(scope.kind, desiredRelease(scope)) ? 'expand' : undefined;
       const container = { name: id, image: options.image(scope), ...options.container(scope, phase) };
-      const env = isRestored(scope) ? { env: { ...container.env, IS_RESTORED: 'true' } } : {};
+      const env = { ...quickStartEnv, ...container.env, ...(isRestored(scope) && { IS_RESTORED: 'true' }) };
       const mayUpgrade = !isSameRelease || releaseBeforeRestore(scope.checkpoint) !== undefined;
       // The first migration does not wait for Memcached, and an empty database has no cache entries to invalidate.
       const isFirst = schemaRelease(scope.checkpoint) === undefined;
       return withInitialSyncRecovery(
         getServiceDatabase(scope, options.baseNames),
-        { ...container, ...env, ...(isFirst && { mounts: omitCacheClientMounts(container.mounts) }) },
+        { ...container, env, ...(isFirst && { mounts: omitCacheClientMounts(container.mounts) }) },
         mayUpgrade ? options.statusCommand(scope) : [],
       );
     },
+    result: { type: newSchemaResult },
     checkpointOnSuccess: (scope): CheckpointPatch => ({
       release: desiredRelease(scope),
       entries: {

@@ -55,6 +55,17 @@ export const libraryPatches = definePatches({
     onImport: 'oslo_log.log',
     source: pythonProgram(import.meta.url, 'scripts/report_first_error.py'),
   },
+  'entry-point-index': {
+    reason:
+      'Each process spends up to a quarter of its start on the index of plugins, because a new container has no cache of it.',
+    upstream: { none: 'This project has found no report of the defect, and has not filed one yet.' },
+    targets: ['stevedore._cache:_build_cacheable_data uses entry_points executable prefix'],
+    onFailure: 'skip',
+    offSwitch: 'The patch does not change the index.',
+    onImport: 'stevedore._cache',
+    neededIf: 'sys.version_info >= (3, 12)',
+    source: pythonProgram(import.meta.url, 'scripts/index_entry_points.py'),
+  },
   'uwsgi-signals': {
     reason: 'An API can replace the signal handlers of its uWSGI worker, which delays the termination of the Pod.',
     upstream: { none: 'It is not a defect of one project. uWSGI lets an application replace its handlers.' },

@@ -58,7 +58,7 @@ export function disabledPatchesEnv(scope: RenderContext<unknown>): Env | undefin
 
 /** The patches that every API, worker and agent loads before it imports OpenStack. */
 export const serverPatches = (
-  ['openssl-error-queue', 'rpc-requeue', 'log-options', 'log-context', 'first-error'] as const
+  ['openssl-error-queue', 'rpc-requeue', 'log-options', 'log-context', 'first-error', 'entry-point-index'] as const
 ).map((name) => libraryPatches[name]);
 
 /** Returns all patches of a service: those that every service loads, and then those that it declares. */
@@ -77,3 +77,9 @@ export const siteModuleEnv = importableEnv(pythonProgram(import.meta.url, 'scrip
 export function sitePatchEnv(scope: RenderContext<unknown>, ...others: readonly RuntimePatch[]): Env {
   return { ...siteModuleEnv, SITE_PATCHES: encodeModules([...serverPatches, ...others]), ...disabledPatchesEnv(scope) };
 }
+
+/** The environment that shortens the start of each OpenStack program in a Job. */
+export const quickStartEnv: Env = {
+  ...siteModuleEnv,
+  SITE_PATCHES: encodeModules([libraryPatches['entry-point-index']]),
+};

@@ -155,6 +155,7 @@ export function buildStandardSteps(
       description: options.stepDescriptions?.Deployed ?? `The ${kind} API is running and ready.`,
       completeWhen: 'Pods ready',
       dependsOn: [...Object.keys(standardDependencies), ...criticalDependencies.map(([id]) => id)],
+      headStart: { after: 'DBCreated', resources: credentialRotation.grantJobs.map(({ id }) => id) },
       resources: [
         ...storage.map(({ check }) => check),
         ...credentialRotation.grantJobs,

@@ -266,15 +266,21 @@ function selectDefaultEnv(env: ContainerOptions['env'], options: ContainerOption
   );
 }
 
-/** Replaces the exec readiness probe with an HTTP probe. Returns undefined if the container does not serve one. */
+/**
+ * Replaces the exec readiness probe with an HTTP probe, and also a startup probe with the same command. Returns undefined
+ * if the container does not serve one.
+ */
 function withServedReadiness(options: ContainerOptions): ContainerOptions | undefined {
   const { exec, ...timing } = options.readiness ?? {};
   if (options.servesReadiness !== true || exec === undefined) return undefined;
+  const httpGet = { path: '/', port: readinessPort, scheme: 'HTTP' };
+  const { exec: startupExec, ...startupTiming } = options.startup ?? {};
   return {
     ...options,
+    ...(JSON.stringify(startupExec) === JSON.stringify(exec) && { startup: { ...startupTiming, httpGet } }),
     env: { ...options.env, READINESS_COMMAND: JSON.stringify(exec.command) },
     ports: { ...options.ports, readiness: readinessPort },
-    readiness: { ...timing, httpGet: { path: '/', port: readinessPort, scheme: 'HTTP' } },
+    readiness: { ...timing, httpGet },
   };
 }
 

@@ -1366,6 +1366,8 @@ spec:
                       - rpc-requeue
                       - first-error
                       - uwsgi-signals
+                      - nova-await-services
+                      - nova-defer-placement
                       - nova-heartbeat
                       - nova-long-tasks
                       - nova-queued-builds

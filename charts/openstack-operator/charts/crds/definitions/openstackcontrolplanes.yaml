@@ -5174,6 +5174,8 @@ spec:
                           - rpc-requeue
                           - first-error
                           - uwsgi-signals
+                          - nova-await-services
+                          - nova-defer-placement
                           - nova-heartbeat
                           - nova-long-tasks
                           - nova-queued-builds

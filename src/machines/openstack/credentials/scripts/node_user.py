@@ -8,13 +8,10 @@ Usage: node_user.py grant|revoke ROLE...
 import os
 import sys
 
-from keystoneauth1 import exceptions
-
 from pods.keystone_client import (
     NODE_USER_DESCRIPTION,
     POLICY_EXEMPTIONS,
     Keystone,
-    authenticate,
     create_session,
     read_file,
 )
@@ -36,14 +33,12 @@ def grant() -> None:
         "password": password,
         "options": OPTIONS,
     }
-    path = "/users/" + keystone.ensure("user", f"name={name}&domain_id=default", desired)["id"]
+    user = keystone.ensure("user", f"name={name}&domain_id=default", desired)
+    path = "/users/" + user["id"]
     for role_name in sys.argv[2:]:
         role = keystone.ensure("role", "name=" + role_name, {"name": role_name})
         keystone.request("PUT", f"/projects/{keystone.session.get_project_id()}{path}/roles/{role['id']}")
-    try:
-        authenticate(create_session(url, name, password, "service"))
-    except exceptions.Unauthorized:
-        keystone.request("PATCH", path, user={"password": password, "options": OPTIONS})
+    keystone.ensure_password(user, password, create_session(url, name, password, "service"), OPTIONS)
 
 
 if sys.argv[1] == "grant":

@@ -19,6 +19,8 @@ import sys
 
 import sqlalchemy
 
+from pods.result import report_success
+
 # This text is stored in databases. If it changes, a migration that was interrupted earlier cannot be recovered.
 INCOMPLETE_MARKER = "its first schema is not complete"
 # On an external server, the table `openstack_operator` records the owner of the database.
@@ -94,3 +96,5 @@ if child.returncode != 0:
 with engine.connect() as connection:
     for name in new_databases:
         connection.exec_driver_sql(f"ALTER TABLE `{name}`.alembic_version COMMENT = ''")
+if new_databases == databases:
+    report_success(isNewSchema=True)

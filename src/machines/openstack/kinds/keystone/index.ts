@@ -50,6 +50,7 @@ import { keystoneRestrictedOptions } from './restricted-options.ts';
 import { withLogLevels } from './log-levels.ts';
 import { cacheConfigSection } from '../../clients/cache.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
+import { quickStartEnv } from '../../patches/load.ts';
 import { patches } from './patches.ts';
 import { databaseGuard } from '../../database/first-use.ts';
 import { immutableField } from '../../../engine/protected-field.ts';
@@ -275,6 +276,7 @@ export const keystone = defineOpenStackService({
               ...base,
               command: [kollaVenvBinary('python3'), bootstrapScript, ...withRelaxedPythonGc(base.command)],
               env: {
+                ...quickStartEnv,
                 OS_BOOTSTRAP_PASSWORD: adminPasswordRef(scope),
                 OS_BOOTSTRAP_REGION_ID: scope.cr.spec.region,
                 OS_BOOTSTRAP_INTERNAL_URL: url(scope),

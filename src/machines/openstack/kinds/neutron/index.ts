@@ -164,7 +164,9 @@ export const neutron = defineOpenStackService({
     container: ({ cr }, { command }) => {
       // Without `--subproject`, the command also migrates every plugin that is installed in the image.
       const migrate = hasExternalPlugin(cr.spec) ? command : command.toSpliced(1, 0, '--subproject', 'neutron');
-      return { command: [...fillGeneveTable, ...Object.keys(config), ...withRelaxedPythonGc(migrate)] };
+      // The request is the Job's CPU share on a busy node. This migration is the longest of a new cloud.
+      const requests = { cpu: '200m' };
+      return { command: [...fillGeneveTable, ...Object.keys(config), ...withRelaxedPythonGc(migrate)], requests };
     },
     otherInputs: (spec) => (hasExternalPlugin(spec) ? { subprojects: 'all' } : {}),
     rollback: 'supported',

@@ -18,6 +18,7 @@ const computePatches = encodeModules([
   patches['nova-restored-instances'],
   patches['nova-claim-volumes'],
   patches['nova-long-tasks'],
+  patches['nova-await-services'],
   patches['nova-heartbeat'],
 ]);
 const script = pythonProgram(import.meta.url, 'scripts/run_compute.py');

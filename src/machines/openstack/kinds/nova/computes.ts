@@ -1,6 +1,7 @@
 /** The workloads of nova-compute: Pods with the fake driver, or DaemonSets on hypervisor nodes. */
 
 import { type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
+import { shellCommand } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { perReplicaVolumes } from '../../../resources/data/volume.ts';
 import { wrapWithInstances } from '../../../resources/for-each.ts';
@@ -51,16 +52,19 @@ const fakeComputeStatefulSet = statefulSetResource<NovaSpec>({
       ...computePolicyMounts(scope),
     ];
     const probes = tcpConnectedProbes(...messagingProbePorts(scope));
+    const isConnected = probes.readiness?.exec?.command ?? [];
+    const exec = { command: shellCommand(`${computeLauncher.check.join(' ')} && exec "$@"`, ...isConnected) };
     const pod = restrictedPodSpec(scope, {
       ...baseContainer,
       ...probes,
+      startup: { ...probes.startup, exec },
+      readiness: { ...probes.readiness, exec },
       // The fake driver resizes or migrates an instance within a few seconds.
       env: { ...computeLauncher.env, ...shutdownEnv(scope, 5), ...sitePatchEnv(scope) },
       mounts,
       name: 'compute',
       servers: dependencyServers(scope, 'messaging'),
       command: [...computeLauncher.command, kollaVenvBinary('nova-compute'), '--config-file', novaConfigPath],
-      startup: { ...probes.startup, exec: { command: computeLauncher.check } },
       scheduling: scope.cr.spec,
     });
     return withFakeChassisSidecar(scope, pod, baseContainer);

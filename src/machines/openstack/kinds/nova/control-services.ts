@@ -8,6 +8,8 @@ import type { ApiServerOptions, WorkerOptions } from '../../service/service-opti
 import { desiredRelease } from '../../upgrade/releases.ts';
 import { novaApiPorts } from './config.ts';
 import { consoleProxyContainer, consoleProxyService, hasConsoleProxy } from './consoles.ts';
+import { sitePatchEnv } from '../../patches/load.ts';
+import { patches } from './patches.ts';
 import { shutdownEnv } from './shutdown.ts';
 import type { NovaSpec } from './spec.ts';
 import { rpcPinEnv } from './upgrade.ts';
@@ -49,7 +51,11 @@ const rpcServer = (name: string): WorkerOptions<NovaSpec> => ({
   scaling: 'replicated',
   isEssential: true,
   usesCache: true,
-  container: (scope) => ({ env: shutdownEnv(scope, 0), ...tcpConnectedProbes(...messagingProbePorts(scope)) }),
+  loadsPatches: true,
+  container: (scope) => ({
+    env: { ...shutdownEnv(scope, 0), ...sitePatchEnv(scope, patches['nova-defer-placement']) },
+    ...tcpConnectedProbes(...messagingProbePorts(scope)),
+  }),
 });
 
 export const novaWorkers: Readonly<Record<string, WorkerOptions<NovaSpec>>> = {

@@ -86,7 +86,7 @@ export function withFakeChassisSidecar<Spec>(
       READY_FILE: registeredMarkerPath,
       BRIDGE_MAPPINGS: fakeBridgeMappings(scope),
     },
-    startup: { ...isRegistered, periodSeconds: 2, failureThreshold: 300 },
+    startup: { ...isRegistered, periodSeconds: 5, failureThreshold: 120 },
     // Probe only once a minute. The marker file is never removed, so the result does not change after startup.
     readiness: { ...isRegistered, periodSeconds: 60 },
     mounts: certificatePaths.map(([at, file]) => ({ path: at, secret: managedResourceName(scope, 'config'), file })),

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { pythonProgram, shellCommand, asset } from '../../../engine/asset.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 import { type ManagedResource, unneeded, type Report } from '../../../engine/managed-resource.ts';
 import { isJobRunInvalidated, invalidateJobRun, parseJobInputs, type JobInputs } from '../../../engine/checkpoint.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
@@ -31,8 +31,8 @@ import { defineResult } from '../../../resources/pods/result.ts';
 import { withReport, skipWhile } from '../../../resources/refinement.ts';
 import { getLiveJob, readJobInputs } from '../../../resources/jobs/live-job.ts';
 
-export const manageBatchScript = pythonProgram(import.meta.url, 'scripts/manage_batch.py');
-const discoverHostsCommand = shellCommand(asset(import.meta.url, 'scripts/discover_hosts.sh'), manageBatchScript);
+const discoverHostsScript = pythonProgram(import.meta.url, 'scripts/discover_hosts.py');
+const discoverHostsCommand = [kollaVenvBinary('python3'), discoverHostsScript, '/etc/nova/nova.conf', '300'];
 
 /** Options for the Jobs that map and deregister compute hosts. Hosts are identified by their Nova host names. */
 interface ComputeHostJobOptions<Spec> {

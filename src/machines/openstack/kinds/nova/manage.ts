@@ -7,14 +7,13 @@ import { kollaVenvBinary } from '../../pods/service-container.ts';
 import { withCellCheck } from './cell-check.ts';
 import type { NovaSpec } from './spec.ts';
 import { novaUpgradeCheckScript } from './upgrade.ts';
-import { shellCommand, asset } from '../../../engine/asset.ts';
-import { manageBatchScript } from './host-jobs.ts';
+import { shellCommand, asset, pythonProgram } from '../../../engine/asset.ts';
 
 export const novaImage = (scope: RenderContext<NovaSpec>): string => imageFor(scope, 'nova-api');
 
 export const migrateSchemasCommand = shellCommand(
   asset(import.meta.url, 'scripts/migrate_schemas.sh'),
-  manageBatchScript,
+  pythonProgram(import.meta.url, 'scripts/manage_batch.py'),
 );
 
 /** Makes the container of a Job run a command that uses Nova's databases. */

@@ -4,7 +4,31 @@ import { bug, commit, definePatches, forProbes } from '../../patches/patch.ts';
 /** This module reads options when it is imported, so a patch must not import it before Nova does. */
 const compute = 'nova.compute.manager';
 
+const placementClient = 'nova.scheduler.client.report';
+
 export const patches = definePatches({
+  'nova-await-services': {
+    images: ['nova-compute'],
+    reason:
+      'nova-compute exits if it starts before Keystone or Placement, and waits up to 10 seconds after the conductor has started.',
+    upstream: { none: 'It is not a defect. Nova expects a service manager that restarts it without a growing delay.' },
+    targets: [
+      'nova.conductor.api:API.wait_until_ready(self, context, early_timeout, early_attempts)',
+      `${placementClient}:SchedulerReportClient.__init__ uses _create_client`,
+    ],
+    onFailure: 'skip',
+    onImport: compute,
+    source: pythonProgram(import.meta.url, 'scripts/await_control_plane.py'),
+  },
+  'nova-defer-placement': {
+    images: ['nova-conductor', 'nova-scheduler'],
+    reason: 'The conductor and the scheduler exit if they start before Placement, although Nova intends to continue.',
+    upstream: { none: 'This project has found no report of the defect, and has not filed one yet.' },
+    targets: [`${placementClient}:SchedulerReportClient._create_client(self) uses get_sdk_adapter`],
+    onFailure: 'skip',
+    onImport: placementClient,
+    source: pythonProgram(import.meta.url, 'scripts/defer_placement.py'),
+  },
   'nova-heartbeat': {
     images: ['nova-compute'],
     reason: 'The Pod of nova-compute is ready before the host can build instances, so a rollout continues too early.',
@@ -12,6 +36,7 @@ export const patches = definePatches({
     targets: [
       'nova.servicegroup.drivers.db:DbDriver._report_state(self, service) uses model_disconnected',
       'nova.servicegroup.drivers.mc:MemcachedDriver._report_state(self, service) uses model_disconnected',
+      'nova.servicegroup.api:INITIAL_REPORTING_DELAY',
       `${compute}:ComputeManager.__init__ uses rt`,
       'nova.compute.resource_tracker:ResourceTracker.__init__ uses compute_nodes',
     ],

@@ -33,7 +33,7 @@ import { pythonProgram } from '../../../engine/asset.ts';
 
 const cellSetupJobId = 'cell-setup';
 const createCellScript = pythonProgram(import.meta.url, 'scripts/create_cell.py');
-const createCellCommand = [kollaVenvBinary('python3'), createCellScript, '--config-file', novaConfigPath];
+const createCellCommand = [kollaVenvBinary('python3'), createCellScript, novaConfigPath];
 
 type BuildContainer = (
   scope: RenderContext<NovaSpec>,
@@ -54,6 +54,20 @@ export const novaSteps: NonNullable<ServiceOptions<NovaSpec>['steps']> = (
     computes: activeComputes,
     container: (scope: RenderContext<NovaSpec>) => container(scope, 'upgrade', ['nova-manage']),
   };
+  const computeResources = [
+    serviceResource<NovaSpec>({
+      id: 'compute-service',
+      suffix: 'compute',
+      workloadId: 'compute',
+      ports: { none: 8888 },
+      headless: true,
+    }),
+    sharedDisks.claim,
+    sharedDisks.check,
+    libvirt,
+    ...computeWorkloads,
+    fakeComputeStorage,
+  ];
   return {
     ...earlierSteps,
     // Put the node maintenance resources into the first step, which does not wait for MariaDB or RabbitMQ. A drain can
@@ -83,20 +97,11 @@ export const novaSteps: NonNullable<ServiceOptions<NovaSpec>['steps']> = (
       description: 'All compute hosts are mapped to the Nova cell, and the online data migrations have completed.',
       completeWhen: 'compute hosts ready',
       dependsOn: ['database', 'identity', 'messaging', 'placement'],
+      // nova-compute loads while the control services do, and then waits for the conductor.
+      headStart: { after: 'CellReady', resources: computeResources.map(({ id }) => id) },
       resources: [
         ...onlineDataMigrationResources<NovaSpec>(upgradeOptions),
-        serviceResource<NovaSpec>({
-          id: 'compute-service',
-          suffix: 'compute',
-          workloadId: 'compute',
-          ports: { none: 8888 },
-          headless: true,
-        }),
-        sharedDisks.claim,
-        sharedDisks.check,
-        libvirt,
-        ...computeWorkloads,
-        fakeComputeStorage,
+        ...computeResources,
         ...hostJobs(url, buildContainer),
         computeVersionCheckJob<NovaSpec>(upgradeOptions),
         ...credentialRotation.revokeJobs,

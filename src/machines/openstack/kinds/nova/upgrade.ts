@@ -4,7 +4,7 @@ import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { databaseJobMutex, type DatabaseSpec } from '../../database/database.ts';
 import { desiredRelease, schemaRelease, type ImageSpec } from '../../upgrade/releases.ts';
-import { migrationJobInputs } from '../../database/db-sync.ts';
+import { dbSyncJobId, migrationJobInputs, newSchemaResult } from '../../database/db-sync.ts';
 import type { ServiceUpgradeOptions } from '../../service/service-upgrade.ts';
 import { deploymentRolloutStatus } from '../../../resources/workloads/rollout.ts';
 import { jobResource } from '../../../resources/jobs/job.ts';
@@ -12,10 +12,11 @@ import { migrationResources } from '../../database/database-lock.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../../pods/service-container.ts';
 import { novaConfigPath } from './config.ts';
+import { changedJobInputs } from '../../../engine/checkpoint.ts';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';
 import { withReport, skipWhile } from '../../../resources/refinement.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
-import type { BlockedResult } from '../../../resources/jobs/job-options.ts';
+import { isBlocked, type BlockedResult } from '../../../resources/jobs/job-options.ts';
 
 const versionsJobId = 'compute-versions';
 const migrationsJobId = 'online-migrations';
@@ -177,15 +178,22 @@ export function computeVersionCheckJob<Spec extends ImageSpec>({
   );
 }
 
-/** Returns the Job `-online-migrations` and its PodDisruptionBudget. */
+/** Returns the Job `-online-migrations` and its PodDisruptionBudget. A new schema is recorded as migrated without a run. */
 export function onlineDataMigrationResources<Spec extends ImageSpec & DatabaseSpec>(
   options: NovaUpgradeOptions<Spec>,
 ): readonly ManagedResource<Spec>[] {
+  const inputs = (scope: RenderContext<Spec>) =>
+    migrationJobInputs(scope, migrationsJobId, options.container(scope).image);
+  const recordRelease = (scope: RenderContext<Spec>) => ({
+    entries: migratedReleaseEntry.write(desiredRelease(scope)),
+  });
+  const skippedMessage = 'No online data migration is pending';
   const migrations = jobResource<Spec>({
     id: migrationsJobId,
     mutex: databaseJobMutex,
     isMigration: true,
-    inputs: (scope) => migrationJobInputs(scope, migrationsJobId, options.container(scope).image),
+    skippedMessage,
+    inputs,
     container: (scope) => ({
       ...options.container(scope),
       command: withRelaxedPythonGc([
@@ -196,9 +204,18 @@ export function onlineDataMigrationResources<Spec extends ImageSpec & DatabaseSp
         'online_data_migrations',
       ]),
     }),
-    checkpointOnSuccess: (scope) => ({ entries: migratedReleaseEntry.write(desiredRelease(scope)) }),
+    checkpointOnSuccess: recordRelease,
   });
-  return migrationResources(migrations);
+  return migrationResources(
+    skipWhile(migrations, (scope) => {
+      const { [migrationsJobId]: lastRun, [dbSyncJobId]: schema = {} } = scope.checkpoint.jobs;
+      if (lastRun !== undefined || newSchemaResult.read(scope, dbSyncJobId) === undefined) return undefined;
+      const desired = inputs(scope);
+      if (isBlocked(desired) || changedJobInputs(schema, desired).length > 0) return undefined;
+      const checkpointPatch = { ...recordRelease(scope), jobs: { [migrationsJobId]: desired } };
+      return { message: skippedMessage, checkpointPatch };
+    }),
+  );
 }
 
 /** Python program that waits until every compute service has the service version of this release. */

@@ -10,6 +10,8 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import pods.without_profiler
+
 from keystoneauth1.identity import v3
 
 from pods.keystone_client import Keystone, create_session, read_file

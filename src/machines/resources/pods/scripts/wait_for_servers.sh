@@ -8,9 +8,10 @@ wait_for_servers() {
   # The kernel discards SIGTERM if PID 1 has no handler.
   trap 'exit 143' TERM
   for server; do
-    # Each attempt has its own timeout, because some network plugins drop packets instead of rejecting them.
+    # The inner loop restarts after 5 s, because some network plugins drop packets instead of rejecting them. It starts
+    # few processes, because all Pods of a restarted node wait here and compete with the servers for CPU time.
     # shellcheck disable=SC2016
-    timeout "$seconds" bash -c 'until timeout 5 bash -c ": <>/dev/tcp/${0/://}"; do sleep 0.2; done' "$server" 2>/dev/null ||
+    timeout "$seconds" bash -c 'until timeout 5 bash -c "until : <>/dev/tcp/${0/://}; do sleep 0.5; done"; do sleep 0.2; done' "$server" 2>/dev/null ||
       echo "$server accepted no connection within $seconds s. Check the server and the network policies." >&2 &
   done
   wait

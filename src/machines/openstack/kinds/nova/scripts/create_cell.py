@@ -1,38 +1,29 @@
 """Creates the cell $CELL if it does not exist, and reports its UUID.
 
-The arguments are passed to oslo.config. `nova-manage` would need two commands, and each would import Nova again.
+Usage: create_cell.py CONFIG_FILE
+
+The row equals that of `nova-manage cell_v2 create_cell`, which would need seconds to import Nova.
 """
 
 import os
 import sys
-from typing import Optional
-
-import pods.relaxed_gc
-
-from nova.cmd.manage import CellV2Commands
-
-# `nova.cmd` selects eventlet or native threads, so it must precede the other Nova imports.
-# isort: split
-from nova import config, context, objects
+import uuid
 
 from pods.result import report_success
+from pods.service_database import connect
 
 # Each reader fills this template from its own configuration, so a password rotation does not change the cell.
 URL_TEMPLATE = "{scheme}://{username}:{password}@{hostname}:{port}/{path}?{query}"
 name = os.environ["CELL"]
 
-
-def find_cell_uuid() -> Optional[str]:
-    cells = objects.CellMappingList.get_all(context.get_admin_context())
-    return next((cell.uuid for cell in cells if cell.name == name), None)
-
-
-config.parse_args(sys.argv)
-objects.register_all()
-# Nova allows two cells with the same name, so check for an existing one.
-if find_cell_uuid() is None:
-    CellV2Commands().create_cell(name=name, transport_url=URL_TEMPLATE, database_connection=URL_TEMPLATE)
-uuid = find_cell_uuid()
-if uuid is None:
-    sys.exit(f"Nova did not create the cell {name}. See the previous error.")
-report_success(uuid=uuid)
+with connect(sys.argv[1], "api_database") as connection:
+    # Nova allows two cells with the same name, so check for an existing one.
+    cell = connection.exec_driver_sql("SELECT uuid FROM cell_mappings WHERE name = %s ORDER BY id", (name,)).scalar()
+    if cell is None:
+        cell = str(uuid.uuid4())
+        connection.exec_driver_sql(
+            "INSERT INTO cell_mappings (created_at, uuid, name, transport_url, database_connection, disabled) "
+            "VALUES (UTC_TIMESTAMP(), %s, %s, %s, %s, 0)",
+            (cell, name, URL_TEMPLATE, URL_TEMPLATE),
+        )
+report_success(uuid=cell)

@@ -11,6 +11,7 @@ import os
 from pathlib import Path
 from typing import Any
 
+from nova.servicegroup import api
 from nova.servicegroup.drivers import db, mc
 
 heartbeat = Path(os.environ["HEARTBEAT_FILE"])
@@ -27,5 +28,7 @@ def record_heartbeats(driver: Any) -> None:
     driver._report_state = report_state
 
 
+# The service has finished its start when it schedules the first heartbeat, so a delay only postpones its readiness.
+api.INITIAL_REPORTING_DELAY = 0
 record_heartbeats(db.DbDriver)
 record_heartbeats(mc.MemcachedDriver)
