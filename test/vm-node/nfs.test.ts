@@ -118,7 +118,8 @@ describe('The libvirt Pod', () => {
 
 describe('A running guest', () => {
   it('waits during an outage of the server, which the checks report, and keeps its lock', async () => {
-    await run('systemctl stop nfs-server');
+    // Without the server, nfsdcld would loop and slow down the node.
+    await run('systemctl stop nfs-server nfsdcld');
     await expectChecksToReport('unreachable');
     await run('systemctl start nfs-server');
     await expectRecovery();
