@@ -27,6 +27,8 @@ interface JobEffect {
 
 /** Jobs that migrate the database to the version of their image. */
 const schemaJobIds: readonly string[] = ['db-sync', 'online-migrations'];
+/** Jobs that move instances. Nova stays Ready while they run, because they change nothing that its spec describes. */
+const instanceJobIds: readonly string[] = ['node-maintenance', 'instance-recovery'];
 /**
  * The password file of each Job that sets a password, keyed by Job ID. Each value is `<suffix>/<key>`. The Secret's
  * name is the custom resource's name plus the suffix.
@@ -79,9 +81,8 @@ export function createJobEffectChecker(ctx: InvariantContext): InvariantChecker 
    */
   function findUnfinishedJob(cr: KubeObject): string | undefined {
     const { namespace = '' } = cr.metadata;
-    // Nova stays Ready during node maintenance, which changes nothing that its spec describes.
     const isDeploymentWork = (object: KubeObject): boolean =>
-      belongsTo(object, cr) && object.metadata.labels?.[Label.component] !== 'node-maintenance';
+      belongsTo(object, cr) && !instanceJobIds.includes(object.metadata.labels?.[Label.component] ?? '');
     const pods = ctx.api
       .list(Builtin.Pod, { namespace })
       .items.filter((pod) => isDeploymentWork(pod) && controllerOf(pod) === 'Job');

@@ -168,6 +168,12 @@ export const runbook: Runbook = {
     commands: ['kubectl -n $NS get deployments,pods -l app.kubernetes.io/name=nova', 'kubectl -n $NS get events'],
     docsPage: 'operate/node-maintenance.md',
   },
+  RecoveryInProgress: {
+    description:
+      'A compute node is out of service, and its instances are down until the operator has started them on other nodes. No action is required. The log of the Job shows the progress.',
+    commands: ['kubectl -n $NS logs -l app.kubernetes.io/component=instance-recovery --tail=-1'],
+    docsPage: 'operate/recover-instances.md',
+  },
   RecoveryUnconfirmed: {
     requiresUserAction: true,
     description:

@@ -30,6 +30,24 @@ const setup = {
   namespaceLabels: { 'pod-security.kubernetes.io/enforce': 'privileged' },
 } as const;
 
+const statusOnlyMutants = Object.fromEntries(
+  [
+    'Idle → Held',
+    'Idle → Evacuating',
+    'Evacuating → Unconfirmed',
+    'Evacuating → Blocked',
+    'Evacuating → Recovered',
+    'Recovered → Cleaning',
+    'Cleaning → Returned',
+    'Returned → Releasing',
+  ].flatMap((transition) =>
+    ['removed', 'without its guard'].map((mutation) => [
+      `${transition} ${mutation}`,
+      'The phase of each host selects the work. The state only summarizes these phases.',
+    ]),
+  ),
+);
+
 export const instanceRecoveryScenarios: readonly WorkflowScenario[] = [
   {
     ...setup,
@@ -41,6 +59,7 @@ export const instanceRecoveryScenarios: readonly WorkflowScenario[] = [
         Promise.all(['b', 'c', 'compute'].map((name) => annotate(cluster, name, { 'sim/capacity': '0' }))),
       'the Job fails': (cluster) => cluster.failPods(/instance-recovery/, 'job-fail'),
     },
+    statusOnlyMutants,
   },
   {
     ...setup,

@@ -34,7 +34,7 @@ import {
 } from '../../../nodes/recovery-records.ts';
 import { causes, describeReport, needs, HostReport } from '../../../nodes/recovery-report.ts';
 import { describeStorage } from './storage.ts';
-import { describeBlocked, describeHold, describeUnconfirmed } from './workflow.ts';
+import { describeBlocked, describeEvacuation, describeHold, describeStopped, describeUnconfirmed } from './workflow.ts';
 
 type Scope = RenderContext<NovaSpec>;
 
@@ -205,7 +205,9 @@ function findProblem(scope: Scope, observation: ResourceObservation) {
   if (readRecovery(scope).held.length > 0) return { reason: 'RecoveryUnconfirmed', message: describeHold(scope) };
   const failure = describeJobFailure(observation);
   if (failure !== undefined) return { reason: 'RecoveryBlocked', message: failure.message };
-  const [unconfirmed, blocked] = [describeUnconfirmed(scope), describeBlocked(scope)];
-  if (unconfirmed !== '') return { reason: 'RecoveryUnconfirmed', message: unconfirmed };
-  return blocked === '' ? undefined : { reason: 'RecoveryBlocked', message: blocked };
+  return [
+    { reason: 'RecoveryUnconfirmed', message: describeUnconfirmed(scope) || describeStopped(scope) },
+    { reason: 'RecoveryBlocked', message: describeBlocked(scope) },
+    { reason: 'RecoveryInProgress', message: describeEvacuation(scope) },
+  ].find(({ message }) => message !== '');
 }

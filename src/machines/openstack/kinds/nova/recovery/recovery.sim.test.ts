@@ -10,7 +10,9 @@ import {
   type ComputeCluster,
 } from '../../../../../../test/support/compute-cluster.ts';
 import { mentions } from '../../../../../../test/support/messages.ts';
+import { capturedStdout, connectTo, runCliCommand } from '../../../../../../test/support/terminal.ts';
 import { conditionOf, isReady, namespace } from '../../../../../../test/support/test-cluster.ts';
+import { ignoreApiError } from '../../../../../kube/errors.ts';
 import { Builtin, type KubeObject } from '../../../../../kube/object.ts';
 import { recordAt, recordsAt } from '../../../../../tools/sandbox/json.ts';
 import { passWith } from '../../../../../tools/sandbox/nodes/behavior.ts';
@@ -46,7 +48,7 @@ const annotate = (name: string, annotations: object) =>
   cloud.admin.mergePatch(Builtin.Node, { name }, { metadata: { annotations } });
 
 async function confirm(host: string, scope: EvacuationScope): Promise<void> {
-  const outage = getOutage(await cloud.admin.get(Builtin.Node, { name: host })) ?? '';
+  const outage = getOutage(await ignoreApiError(cloud.admin.get(Builtin.Node, { name: host }), 'NotFound')) ?? '';
   const request = formatRequest({ host, outage, scope, id: `r${runs.size}` });
   await cloud.patch('Nova', 'c-nova', { metadata: { annotations: { [Annotation.evacuate]: request } } });
 }
@@ -116,6 +118,33 @@ describe('instance recovery', () => {
       ),
     );
     await cloud.waitFor(() => isReady(cloud.controlPlane()));
+  });
+
+  it.each(['taint', 'Node'])('shows a problem until the instances have moved, even without the %s', async (removed) => {
+    await start();
+    connectTo(cloud);
+    const expectShown = async (reason: string): Promise<void> => {
+      await cloud.clock.advance(3 * minutes);
+      expect(problem()).toMatchObject({ status: 'False', reason, message: expect.stringMatching(mentions('n1')) });
+      for (const command of ['status', 'why']) {
+        await runCliCommand(command);
+        expect(capturedStdout).toContain(problem()?.message);
+      }
+    };
+    const finish = cloud.world.overridePodBehavior(isRecoveryPod, { hang: true });
+    await powerOff('n1');
+    await expectShown('RecoveryInProgress');
+    if (removed === 'taint') await taint('n1', false);
+    else {
+      // The sandbox stores the instances in the Node, so it would not refuse to deregister this host.
+      const isDeregistration = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] === 'deregister-hosts';
+      cloud.world.overridePodBehavior(isDeregistration, { hang: true });
+      await cloud.admin.delete(Builtin.Node, { name: 'n1' });
+    }
+    await expectShown('RecoveryUnconfirmed');
+    finish();
+    await confirm('n1', 'shared');
+    await cloud.waitFor(() => problem() === undefined);
   });
 
   it('names an instance with a local disk, and gives the disk up for one confirmed run only', async () => {

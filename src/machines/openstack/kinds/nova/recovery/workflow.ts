@@ -3,6 +3,7 @@
 import type { RenderContext } from '../../../../engine/render-context.ts';
 import { defineWorkflow } from '../../../../engine/workflow.ts';
 import { formatNodeList } from '../../../../resources/workloads/daemon-set-rollout.ts';
+import { listRegisteredHosts } from '../host-jobs.ts';
 import { computeRestartId } from './compute-restart.ts';
 import { listHostsIn, maxRecords, readRecovery, type FailedHost, type Phase } from './hosts.ts';
 import { recoveryJobId } from '../../../nodes/recovery-records.ts';
@@ -52,6 +53,24 @@ export function describeUnconfirmed(scope: Scope): string {
 
 /** Returns an empty string if no host waits for another run. */
 export const describeBlocked = (scope: Scope): string => describeHosts(listWaitingHosts(scope, 'retry'));
+
+/** Returns an empty string unless a recovery has lost its taint or its Node before the instances had moved. */
+export function describeStopped(scope: Scope): string {
+  const hosts = listHostsIn(scope, 'recovered', 'removed').filter(
+    ({ host, report }) =>
+      (report === undefined || (report.left > 0 && (needs(report, 'person') || needs(report, 'retry')))) &&
+      listRegisteredHosts(scope).includes(host),
+  );
+  const [first] = hosts;
+  if (first === undefined) return '';
+  return `The recovery of ${nameHosts(hosts)} stopped before all instances had moved. If the node is powered off, run: ${command(scope, first.host)} --shared-only`;
+}
+
+/** Returns an empty string if no host is being evacuated. */
+export function describeEvacuation(scope: Scope): string {
+  const hosts = listHostsIn(scope, 'evacuating');
+  return hosts.length === 0 ? '' : `The instances of ${nameHosts(hosts)} are down until they start on other nodes`;
+}
 
 /** The workflow has one state for all nodes. The work of the operator takes precedence over a wait. */
 export const instanceRecovery = defineWorkflow({
