@@ -90,7 +90,8 @@ it('lets OpenTofu create, keep and destroy a network, an instance and a volume',
   cpSync(tool('terraform-provider-openstack'), join(directory, plugins, 'terraform-provider-openstack_v3.4.0'));
   cpSync('test/one-server/main.tf', join(directory, 'main.tf'));
   const program = tool('tofu');
-  const tofu = (args: string): Promise<string> => run(`${printed(/^ +export OS_.*/m)}; cd ~/tofu; TF_CLI_CONFIG_FILE=/dev/null ${program} ${args}`);
+  const tofu = (args: string): Promise<string> =>
+    run(`${printed(/^ +export OS_.*/m)}; cd ~/tofu; TF_CLI_CONFIG_FILE=/dev/null ${program} ${args}`);
   await tofu('init -plugin-dir=plugins');
   expect(await tofu('apply -auto-approve -no-color')).toContain('9 added');
   const login = printed(/^ +ssh -i .*/m).replace(/@.*/, `@${await tofu('output -raw address')}`);

@@ -95,7 +95,10 @@ class Cloud:
             "migrations": server["migrations"],
             "instanceActions": [{"action": action} for action in server["history"]],
             "allocations": {host: {"resources": {"VCPU": 1}} for host in ["old", "new"][: 1 + bool(server["ends_at"])]},
-            "volume": {"multiattach": False, "attachments": [{"server_id": server["id"], "attachment_id": server["id"]}]},
+            "volume": {
+                "multiattach": False,
+                "attachments": [{"server_id": server["id"], "attachment_id": server["id"]}],
+            },
             "attachment": {"connection_info": connection},
         }
 
@@ -154,7 +157,9 @@ def test_locks_the_host_out_before_it_moves_an_instance(cloud, run):
         (MIGRATING, {}, "interrupted", CONFIRMED),
     ],
 )
-def test_leaves_an_instance_and_its_host_alone_until_a_request_covers_it(cloud, run, fields, task, cause, sufficient_task):
+def test_leaves_an_instance_and_its_host_alone_until_a_request_covers_it(
+    cloud, run, fields, task, cause, sufficient_task
+):
     server = cloud.add("a", **fields)
     assert (run(**task), cloud.actions) == ([cause], [])
     assert (run(**sufficient_task), server[HOST]) == ([], "new")
@@ -241,7 +246,8 @@ def test_limits_the_attempts_of_one_run(cloud, run, fault, attempts):
 
 
 @pytest.mark.parametrize(
-    ("before", "is_cordoned", "after"), [(OUT_OF_SERVICE, False, None), (OUT_OF_SERVICE, True, CORDONED), ("x", False, "x")]
+    ("before", "is_cordoned", "after"),
+    [(OUT_OF_SERVICE, False, None), (OUT_OF_SERVICE, True, CORDONED), ("x", False, "x")],
 )
 def test_release_restarts_the_instances_that_the_lockout_has_failed(cloud, run, before, is_cordoned, after):
     cloud.service.update(state="up", status="disabled", disabled_reason=before)
@@ -276,7 +282,10 @@ def test_spare_capacity_omits_the_largest_host_and_the_unusable_ones(status, spa
 
     def get(_service, path):
         total, used = hosts[path.split("/")[2]]
-        return {"inventories": {"VCPU": {"total": total, "reserved": 0, "allocation_ratio": 1}}, "usages": {"VCPU": used}}
+        return {
+            "inventories": {"VCPU": {"total": total, "reserved": 0, "allocation_ratio": 1}},
+            "usages": {"VCPU": used},
+        }
 
     context = Mock(admin=Mock(get=get, list_all=lambda _service, _path, key, **_: lists[key]))
     assert ("openstack_spare_capacity", {"resource": "VCPU"}, spare) in list(collect_capacity(context))

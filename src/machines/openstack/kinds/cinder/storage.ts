@@ -4,7 +4,13 @@ import { Builtin } from '../../../../kube/object.ts';
 import { getBySuffix, type RenderContext } from '../../../engine/render-context.ts';
 import { isSharedStorage, type StorageSpec } from '../../../resources/data/volume.ts';
 import { defineCephClient } from '../../ceph/client.ts';
-import { checkStorageChange, listUsedLocations, rbdLocation, s3Location, type StorageLocations } from '../../ceph/storage-change.ts';
+import {
+  checkStorageChange,
+  listUsedLocations,
+  rbdLocation,
+  s3Location,
+  type StorageLocations,
+} from '../../ceph/storage-change.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
 import { defineS3Check } from '../../service/s3-check.ts';
 import { backendClaimId, backupClaimId, cinderUid } from './client.ts';

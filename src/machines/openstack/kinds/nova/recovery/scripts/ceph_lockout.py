@@ -54,7 +54,12 @@ class Ceph:
             raise failure
         try:
             if uuid not in self.connections:
-                options = {**TIMEOUTS, "mon_host": ",".join(user["monitors"]), "keyfile": user["keyFile"], "keyring": ""}
+                options = {
+                    **TIMEOUTS,
+                    "mon_host": ",".join(user["monitors"]),
+                    "keyfile": user["keyFile"],
+                    "keyring": "",
+                }
                 cluster = rados.Rados(rados_id=user["user"], conf=options)
                 cluster.connect()
                 self.connections[uuid] = cluster

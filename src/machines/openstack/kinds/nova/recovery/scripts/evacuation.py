@@ -91,7 +91,9 @@ def has_capacity(server: Any, allocations: dict[str, Any], hypervisors: list[Any
         return True
     resources = ",".join(f"{name}:{amount}" for name, amount in allocations[own[0]]["resources"].items())
     candidates = api.call("PLACEMENT", "GET", f"/allocation_candidates?resources={resources}")["provider_summaries"]
-    return any(each["id"] in candidates and (each["state"], each["status"]) == ("up", "enabled") for each in hypervisors)
+    return any(
+        each["id"] in candidates and (each["state"], each["status"]) == ("up", "enabled") for each in hypervisors
+    )
 
 
 def start(move: Move, hypervisors: list[Any]) -> None:

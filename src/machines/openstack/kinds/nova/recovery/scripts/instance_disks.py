@@ -65,7 +65,9 @@ def lock_out(fsid: str, addresses: tuple[str, ...]) -> bool:
     if is_done := ceph.lock_out(fsid, list(addresses)):
         print("Added", ", ".join(addresses), "to the blocklist of Ceph")
     elif addresses:
-        print("Cannot lock the host out of Ceph. The user needs the monitor capability 'allow command \"osd blocklist\"'")
+        print(
+            "Cannot lock the host out of Ceph. The user needs the monitor capability 'allow command \"osd blocklist\"'"
+        )
     return is_done
 
 
