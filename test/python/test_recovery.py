@@ -72,7 +72,7 @@ class Cloud:
         self.actions.append(f"{action} {server['name']}")
 
     def call(self, _service, method, url, body=None):
-        (kind, *rest), query = urlsplit(url).path[1:].split("/"), dict(parse_qsl(urlsplit(url).query))
+        (_, *rest), query = urlsplit(url).path[1:].split("/"), dict(parse_qsl(urlsplit(url).query))
         server = self.servers.get(rest[0] if rest else query.get("instance_uuid"))
         if method == "PUT":
             return self.service.update({"disabled_reason": None, **body})
