@@ -56,7 +56,8 @@ const pageSize = 500;
 
 /** Returns the types that a copy contains for its namespace, in the order that `CompactObjects` needs. */
 export function listNamespacedTypes(kinds: readonly KindDefinition[]): ResourceType[] {
-  return [...listManagedTypes(kinds), Builtin.Pod, Builtin.ReplicaSet];
+  const last: ResourceType[] = [Builtin.Pod, Builtin.ReplicaSet];
+  return [...listManagedTypes(kinds).filter((type) => !last.includes(type)), ...last];
 }
 
 /** Returns true for a required type that neither the operator nor the simulated cluster defines. It needs a stub CRD. */
