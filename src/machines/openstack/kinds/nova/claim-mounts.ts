@@ -5,7 +5,7 @@
 
 import { pythonProgram } from '../../../engine/asset.ts';
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import { managedResourceName, type RenderContext, type ResolvedDependency } from '../../../engine/render-context.ts';
 import type { Finding } from '../../../engine/status/problem.ts';
 import { resourcePerName } from '../../../resources/for-each.ts';
 import { infrequentReadiness } from '../../../resources/pods/pod-spec.ts';
@@ -23,11 +23,11 @@ type Scope = RenderContext<LibvirtSpec>;
 const mountScript = pythonProgram(import.meta.url, 'scripts/mount_claim.py');
 
 function getCinder(scope: Scope) {
-  const cinder =
+  const cinder: ResolvedDependency<unknown, ClaimStatus>['object'] =
     scope.hasDependency('volumes') && scope.cr.spec.virtType !== 'fake'
       ? scope.dependency('volumes').object
       : undefined;
-  return cinder && { metadata: cinder.metadata, ...(cinder.status as ClaimStatus | undefined) };
+  return cinder && { metadata: cinder.metadata, ...cinder.status };
 }
 
 /** Selects the compute nodes that can attach every volume. */
