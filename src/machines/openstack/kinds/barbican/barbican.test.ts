@@ -9,6 +9,22 @@ async function startBarbican() {
   return { cloud, isBarbicanReady };
 }
 
+const kekRef = { namespace: 'default', name: 'barbican-kek' };
+
+async function startWithReplacedKek() {
+  const { cloud, isBarbicanReady } = await startBarbican();
+  const readVersions = () => ({
+    config: cloud.get(Builtin.Secret, 'barbican-config')?.metadata.resourceVersion,
+    deployment: cloud.get(Builtin.Deployment, 'barbican-api')?.metadata.generation,
+  });
+  const [originalData, before] = [cloud.get(Builtin.Secret, kekRef.name)?.['data'], readVersions()];
+  const kek = Buffer.from(Buffer.alloc(32, 1).toString('base64url')).toString('base64');
+  await cloud.admin.mergePatch(Builtin.Secret, kekRef, { data: { kek } });
+  const isStalled = () => conditionOf(cloud.cr('Barbican', 'barbican'), 'Stalled')?.reason === 'KeyReplaced';
+  expect(await cloud.clock.advanceUntil(isStalled, 60_000)).toBe(true);
+  return { cloud, isBarbicanReady, originalData, readVersions, before };
+}
+
 describe('the Barbican key encryption key', () => {
   it('has 32 bytes in URL-safe base64 and is the only KEK in barbican.conf', async () => {
     const { cloud } = await startBarbican();
@@ -35,29 +51,22 @@ describe('the Barbican key encryption key', () => {
     cloud.stop();
   });
 
-  it('is not rolled out after a replacement until an administrator allows its adoption', async () => {
-    const { cloud, isBarbicanReady } = await startBarbican();
-    const kekRef = { namespace: 'default', name: 'barbican-kek' };
-    const kekData = () => cloud.get(Builtin.Secret, 'barbican-kek')?.['data'];
-    const configVersion = () => cloud.get(Builtin.Secret, 'barbican-config')?.metadata.resourceVersion;
-    const deploymentGeneration = () => cloud.get(Builtin.Deployment, 'barbican-api')?.metadata.generation;
-    const [originalData, before] = [kekData(), [configVersion(), deploymentGeneration()]];
-    const replacementData = { kek: Buffer.from(Buffer.alloc(32, 1).toString('base64url')).toString('base64') };
-    const stalledReason = () => conditionOf(cloud.cr('Barbican', 'barbican'), 'Stalled')?.reason;
-    await cloud.admin.mergePatch(Builtin.Secret, kekRef, { data: replacementData });
-    expect(await cloud.clock.advanceUntil(() => stalledReason() === 'KeyReplaced', 60_000)).toBe(true);
+  it('is not rolled out after a replacement, and the original key ends the stall', async () => {
+    const { cloud, isBarbicanReady, originalData, readVersions, before } = await startWithReplacedKek();
     await cloud.clock.advance(600_000);
-    expect([configVersion(), deploymentGeneration()]).toEqual(before);
+    expect(readVersions()).toEqual(before);
     await cloud.admin.mergePatch(Builtin.Secret, kekRef, { data: originalData });
     expect(await cloud.clock.advanceUntil(isBarbicanReady, 60_000)).toBe(true);
-    await cloud.admin.mergePatch(Builtin.Secret, kekRef, { data: replacementData });
-    expect(await cloud.clock.advanceUntil(() => stalledReason() === 'KeyReplaced', 60_000)).toBe(true);
+    cloud.stop();
+  });
+
+  it('is rolled out after a replacement once an administrator allows its adoption', async () => {
+    const { cloud, isBarbicanReady, readVersions, before } = await startWithReplacedKek();
     const annotations = { 'openstack.k8s.io/allow-adoption-by': 'Barbican/barbican' };
     await cloud.admin.mergePatch(Builtin.Secret, kekRef, { metadata: { annotations } });
-    expect(
-      await cloud.clock.advanceUntil(() => isBarbicanReady() && deploymentGeneration() !== before[1], 600_000),
-    ).toBe(true);
-    expect(configVersion()).not.toBe(before[0]);
+    const isRolledOut = () => isBarbicanReady() && readVersions().deployment !== before.deployment;
+    expect(await cloud.clock.advanceUntil(isRolledOut, 600_000)).toBe(true);
+    expect(readVersions().config).not.toBe(before.config);
     cloud.stop();
   });
 });
