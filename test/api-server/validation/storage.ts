@@ -61,6 +61,13 @@ const optionalCephCases = withInvalidCases(
 );
 
 const s3 = { endpoint: 'https://s3.example.org', bucket: 'images', secretName: 's3' };
+const s3Cases = [
+  ...required(...Object.keys(s3)),
+  ...strings('endpoint', 253, ['s3.example.org', 'https://key:secret@s3', 'https://s3/bucket']),
+  ...strings('bucket', 63, ['', 'Images', 'images/cloud']),
+  ...strings('region', 63, ['', 'eu west']),
+  ...strings('secretName', 253, ['', 'My']),
+];
 const showLocations = { file: 'glance-api.conf', section: 'DEFAULT', key: 'show_image_direct_url', value: 'true' };
 
 /** Returns the cases for a `shareableStorageField`. */
@@ -111,14 +118,7 @@ export const glanceStorageCases: Readonly<Record<string, FieldValidationCases>> 
   },
   s3: {
     invalid: [
-      ...objectCases('s3', s3, [
-        ...required(...Object.keys(s3)),
-        ...strings('endpoint', 253, ['s3.example.org', 'https://key:secret@s3', 'https://s3/bucket']),
-        ...strings('bucket', 63, ['', 'Images', 'images/cloud']),
-        ...strings('region', 63, ['', 'eu west']),
-        ...strings('secretName', 253, ['', 'My']),
-        notABoolean('keepFileStore'),
-      ]),
+      ...objectCases('s3', s3, [...s3Cases, notABoolean('keepFileStore')]),
       rejectedByRule({ s3, rbd: {} }, '!has(self.rbd) || !has(self.s3)'),
       rejectedByRule({ s3, extraConfig: [showLocations] }, 'show_image_direct_url'),
       rejectedByRule({ replicas: 2, s3: { ...s3, keepFileStore: true } }, 'self.replicas <= 1'),
@@ -198,14 +198,10 @@ export const novaStorageCases: Readonly<Record<string, FieldValidationCases>> = 
 
 const backend = (index: number) => ({ name: `backend-${index}`, pool: `pool-${index}` });
 
-const requiredCephCases = withInvalidCases(cephCases, ...required('ceph'), {
-  description: 'no spec',
-  field: 'spec',
-  expectedError: 'Required value',
-});
+const noSpecCase = { description: 'no spec', field: 'spec', expectedError: 'Required value' };
 
 export const manilaStorageCases: Readonly<Record<string, FieldValidationCases>> = {
-  ceph: requiredCephCases,
+  ceph: withInvalidCases(cephCases, ...required('ceph'), noSpecCase),
   cephfs: {
     invalid: objectCases('cephfs', {}, [...userCases, ...strings('fileSystem', 64, ['', '-a', 'a/b', 'a b'])]),
     typical: { ...user, fileSystem: 'shares' },
@@ -213,29 +209,76 @@ export const manilaStorageCases: Readonly<Record<string, FieldValidationCases>> 
   },
 };
 
+const claim = { size: '1Ti', storageClassName: 'nfs', accessMode: 'ReadWriteMany' };
+const claimBackend = { name: 'files', storage: {} };
+const claimCases = objectCases('storage', {}, [
+  ...quantityFieldCases('size', ['', 'large', '1023Ki'], { valid: [] }).invalid,
+  ...strings('storageClassName', 253, ['', 'Fast']),
+  ...enumFieldCases('accessMode', ['ReadWriteOnce', 'ReadWriteMany']).invalid,
+]);
+
+const backupDestinations = [
+  'backup_container',
+  'backup_posix_path',
+  'backup_s3_endpoint_url',
+  'backup_s3_store_bucket',
+  'backup_s3_http_proxy',
+  'backup_s3_https_proxy',
+  'backup_s3_verify_ssl',
+].map((key) => ({ file: 'cinder.conf', section: 'DEFAULT', key, value: 'other' }));
+
 export const cinderStorageCases: Readonly<Record<string, FieldValidationCases>> = {
-  ceph: requiredCephCases,
+  ceph: {
+    ...withInvalidCases(
+      cephCases,
+      noSpecCase,
+      ...[
+        { ceph: null },
+        { ceph: null, backends: [claimBackend], backup: {} },
+        { ceph: testCeph, backends: [claimBackend] },
+      ].map((spec) => rejectedByRule(spec, 'has(self.ceph) ==')),
+    ),
+    valid: [{}, { backup: { storage: {} } }, { backup: { s3 } }].map((spec) => ({
+      description: `no Ceph cluster with ${JSON.stringify(spec)}`,
+      spec: { ceph: null, backends: [claimBackend], ...spec },
+    })),
+  },
   rbd: { invalid: objectCases('rbd', {}, userCases), typical: user, boundary: { user: 'a'.repeat(64) } },
   backends: {
     invalid: [
       ...objectListCases('backends', 32, backend, [
-        ...required('name', 'pool'),
+        ...required('name'),
         ...strings('name', 32, ['', 'SSD', 'a,b', 'a@b']),
         ...poolCases,
       ]),
+      ...nest('backends[0]', (fields) => ({ backends: [{ ...claimBackend, ...fields }, backend(1)] }), claimCases),
+      ...[{ name: 'neither' }, { ...backend(0), storage: {} }].map((invalid) =>
+        rejectedByRule({ backends: [invalid, backend(1)] }, 'has(b.pool) != has(b.storage)'),
+      ),
       invalidValueCase('backends', [], 'at least 1 items'),
       invalidValueCase('backends', [backend(0), backend(0)], 'Duplicate value', { field: 'spec.backends[1]' }),
     ],
-    typical: [backend(0)],
+    typical: [backend(0), { ...claimBackend, storage: claim }],
     boundary: [...Array(32).keys()].map(backend),
   },
   backup: {
     invalid: [
-      ...objectCases('backup', {}, [...poolCases, ...userCases]),
+      ...objectCases('backup', {}, [...poolCases, ...userCases, ...claimCases, ...objectCases('s3', s3, s3Cases)]),
+      ...[{ pool: 'a', storage: {} }, { pool: 'a', s3 }, { storage: {}, s3 }].map((backup) =>
+        rejectedByRule({ backup }, 'has(self.backup.pool) != has(self.backup.storage)'),
+      ),
+      ...[{ storage: {} }, { s3 }].flatMap((backup) =>
+        backupDestinations.map((entry) => rejectedByRule({ backup, extraConfig: [entry] }, 'backup_posix_path')),
+      ),
       rejectedByRule({ backup: { user: 'cinder' } }, 'self.backup.user'),
     ],
     typical: { ...user, pool: 'backups' },
     boundary: {},
+    valid: [
+      { description: 'options of other backup drivers with Ceph', spec: { backup: {}, extraConfig: backupDestinations } },
+      { description: 'backups on a claim', spec: { backup: { storage: claim } } },
+      { description: 'backups in S3', spec: { backup: { s3: { ...s3, region: 'eu-central-1' } } } },
+    ],
   },
 };
 

@@ -19,8 +19,7 @@ export const cinderRestrictedOptions: RestrictedOptions = {
     scheduler_driver scheduler_host_manager scheduler_manager scheduler_weight_handler transfer_api_class
     volume_api_class volume_driver volume_manager zone_driver fc_san_lookup_service`,
   wiring: `
-    backend_host backup_ceph_pool backup_ceph_user backup_posix_path backup_s3_endpoint_url backup_s3_store_bucket
-    cluster default_volume_type enabled_backends DEFAULT/host rbd_cluster_name
+    backend_host backup_ceph_pool backup_ceph_user cluster default_volume_type enabled_backends DEFAULT/host rbd_cluster_name
     rbd_pool rbd_secret_uuid rbd_user report_interval state_path volume_backend_name`,
   multiValued: 'excluded_domain_ip netapp_replication_aggregate_map vmware_cluster_name vmware_storage_profile',
 };

@@ -70,6 +70,12 @@ export const cinderValidationRules: readonly CelValidationRule[] = [
     message: 'backup must have at most one of pool, storage and s3',
   },
   {
+    // These options have no effect on backups in Ceph, and manifests of 0.3.0 may set them.
+    rule: "!has(self.backup) || !(has(self.backup.s3) || has(self.backup.storage)) || !has(self.extraConfig) || self.extraConfig.all(e, !(e.key in ['backup_container', 'backup_posix_path', 'backup_s3_endpoint_url', 'backup_s3_store_bucket', 'backup_s3_http_proxy', 'backup_s3_https_proxy', 'backup_s3_verify_ssl']))",
+    message:
+      'extraConfig must not set the path, container, endpoint, bucket, proxy or TLS verification of backups if backup.storage or backup.s3 is set',
+  },
+  {
     rule: `has(self.ceph) == ${cinderCephUsage.expression('self')}`,
     message: 'ceph must be set if and only if a backend or the backups use a Ceph pool',
   },
