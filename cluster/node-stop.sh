@@ -88,9 +88,10 @@ done 2>/dev/null
 [ "$mode" != --cleanup ] || exit 0
 if [ "$mode" = --wipe ]; then
   "$here/stop.sh" --name "$node_cluster" --wipe
-  rm -rf "$node_home" "$node_home"-[2-9]
+  # Deleting the directory itself would unmount the data of each running server.sh.
+  rm -rf "${node_home:?}"/* "$node_home"-[2-9]
   ip link delete "$bridge" 2>/dev/null || true
-  log_step "removed $node_home and the bridge $bridge"
+  log_step "emptied $node_home and removed the bridge $bridge"
 else
   "$here/stop.sh" --name "$node_cluster"
 fi
