@@ -42,6 +42,7 @@ class Service:
         pass
 sys.modules["nova"] = Object(service=Object(Service=Service), objects=Object(), exception=Object(InstanceNotFound=KeyError))
 sys.modules["nova.compute"] = Object(power_state=Object(NOSTATE=0, RUNNING=1, PAUSED=3))
+sys.modules["nova.servicegroup"] = Object(api=Object())
 sys.modules["nova.servicegroup.drivers"] = Object(db=Object(DbDriver=Driver), mc=Object(MemcachedDriver=Driver))
 `;
 
