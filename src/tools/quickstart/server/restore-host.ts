@@ -81,7 +81,7 @@ export async function restoreHost(
     await client.mergePatch(Builtin.Job, ref, { spec: { suspend: false } });
     await waitUntil(`Job/${ref.name} succeeds`, flags, async () => {
       const status = (await readJob())?.status;
-      if (status?.failed && !status.succeeded)
+      if ((status?.failed ?? 0) >= 3 && !status?.succeeded)
         throw new Error(
           `Job/${ref.name} failed. For the cause, run 'kubectl logs -n ${namespace} job/${ref.name}'. The Job tries again. To continue, run this command again.`,
         );

@@ -18,6 +18,8 @@ stop_process "$run/libvirt/virtlogd.pid" virtlogd
 for path in /run/netns/ovnmeta-*; do
   [ -e "$path" ] || continue
   ip netns pids "${path##*/}" | xargs -r kill -KILL || true
+  # This Pod has a second mount of the file, which would keep it busy.
+  umount -l "/host$path" || true
   ip netns delete "${path##*/}"
 done
 
