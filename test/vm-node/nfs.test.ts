@@ -72,7 +72,8 @@ describe('The libvirt Pod', () => {
     await expectRefusal('set_mount_options nfsvers=4.2', 'lookupcache=none');
   });
 
-  it('refuses an export that maps root to nobody', () => expectRefusal('export_all root_squash', 'no_root_squash'));
+  it('refuses an export that maps root to an anonymous user', () =>
+    expectRefusal('export_all root_squash', 'no_root_squash'));
 
   it('runs a guest with a disk and a volume on the exports', async () => {
     await run(`create_pod nova-libvirt; create_pod nova-mount-nfs; truncate -s 512M ${volumeOnServer}`);

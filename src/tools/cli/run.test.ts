@@ -236,7 +236,12 @@ describe('kubectl openstack', () => {
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cliTestCluster.apply(kind, kind.toLowerCase());
     const waitingFor = () =>
       (cliTestCluster.cr('Keystone', 'keystone')?.['status'] as { waitingFor?: string } | undefined)?.waitingFor ?? '';
-    await cliTestCluster.clock.advanceUntil(() => getCause('Keystone')?.reason === 'JobFailed', 600_000);
+    const waitsForCache = () =>
+      JSON.stringify(cliTestCluster.cr('Keystone', 'keystone')?.['status']).includes('Memcached/memcached is not');
+    await cliTestCluster.clock.advanceUntil(
+      () => getCause('Keystone')?.reason === 'JobFailed' && getState('Memcached') === 'Ready' && !waitsForCache(),
+      600_000,
+    );
     expect(await runCliCommand('why', 'keystone/keystone')).toBe(2);
     expect(capturedStdout).toMatch(/^✕ Keystone\/keystone .*DBCreated/);
     expect(capturedStdout.split('\n')[1]).toBe(waitingFor());
