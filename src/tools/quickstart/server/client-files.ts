@@ -6,7 +6,7 @@ import { projectFile } from '../../../entry/distribution.ts';
 import { renderCloudsYaml } from '../../cli/commands/clouds-yaml.ts';
 import { readText } from '../../manifests/files.ts';
 import { hasKvm, listUsedRanges, selectFloatingRange } from './host.ts';
-import type { Credentials } from './openstack-api.ts';
+import type { Credentials } from '../../cli/openstack-api.ts';
 
 /** Writes the sample with the values of this server, unless the directory has a manifest. Returns its path. */
 export function ensureManifest(directory: string, address: string): string {

@@ -2,7 +2,7 @@
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { waitUntil } from '../installation.ts';
 import type { Session } from '../session.ts';
-import type { OpenStackApi, ServiceType } from './openstack-api.ts';
+import type { OpenStackApi, ServiceType } from '../../cli/openstack-api.ts';
 
 export interface FirstInstanceRequest {
   readonly image: string;

@@ -31,7 +31,7 @@ import { quote } from '../shell.ts';
 import { ensureManifest, ensureSshKey, saveCloudsYaml } from './client-files.ts';
 import { createFirstInstance, firstName } from './first-instance.ts';
 import { findLocalAddress, listUsedStateDirectories } from './host.ts';
-import { logIn, type Credentials } from './openstack-api.ts';
+import { logIn, type Credentials } from '../../cli/openstack-api.ts';
 import { buildOperatorObjects, optionsAnnotation, type OperatorOptions } from './operator.ts';
 import { hostChanges } from './restore-host.ts';
 

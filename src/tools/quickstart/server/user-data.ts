@@ -8,7 +8,7 @@ import { formatNames } from '../../cli/commands/preflight/result.ts';
 import { adminUserIdentity } from '../../cli/commands/verify/admin-pod.ts';
 import { toLine } from '../../cli/format.ts';
 import { listCustomResources } from '../../cli/resource-entries.ts';
-import { logIn } from './openstack-api.ts';
+import { logIn } from '../../cli/openstack-api.ts';
 
 const collections = [
   { noun: 'Instances', service: 'compute', key: 'servers' },

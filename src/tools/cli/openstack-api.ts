@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { text } from 'node:stream/consumers';
-import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
+import { sanitizeForTerminal } from '../../kube/sanitize.ts';
 
 /** A user and a project in the default domain. */
 export interface Credentials {
