@@ -264,9 +264,11 @@ export const cinderStorageCases: Readonly<Record<string, FieldValidationCases>> 
   backup: {
     invalid: [
       ...objectCases('backup', {}, [...poolCases, ...userCases, ...claimCases, ...objectCases('s3', s3, s3Cases)]),
-      ...[{ pool: 'a', storage: {} }, { pool: 'a', s3 }, { storage: {}, s3 }].map((backup) =>
-        rejectedByRule({ backup }, 'has(self.backup.pool) != has(self.backup.storage)'),
-      ),
+      ...[
+        { pool: 'a', storage: {} },
+        { pool: 'a', s3 },
+        { storage: {}, s3 },
+      ].map((backup) => rejectedByRule({ backup }, 'has(self.backup.pool) != has(self.backup.storage)')),
       ...[{ storage: {} }, { s3 }].flatMap((backup) =>
         backupDestinations.map((entry) => rejectedByRule({ backup, extraConfig: [entry] }, 'backup_posix_path')),
       ),
@@ -275,7 +277,10 @@ export const cinderStorageCases: Readonly<Record<string, FieldValidationCases>> 
     typical: { ...user, pool: 'backups' },
     boundary: {},
     valid: [
-      { description: 'options of other backup drivers with Ceph', spec: { backup: {}, extraConfig: backupDestinations } },
+      {
+        description: 'options of other backup drivers with Ceph',
+        spec: { backup: {}, extraConfig: backupDestinations },
+      },
       { description: 'backups on a claim', spec: { backup: { storage: claim } } },
       { description: 'backups in S3', spec: { backup: { s3: { ...s3, region: 'eu-central-1' } } } },
     ],
