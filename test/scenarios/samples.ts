@@ -9,7 +9,8 @@ import type { ScenarioContext } from './harness.ts';
 import { findPodSpecProblems } from './pod-checks.ts';
 
 // The production sample needs a Gateway controller. See `production-sample.ts`.
-const omittedFiles = ['kustomization.yaml', 'controlplane-production.yaml'];
+// `test/one-server` deploys the sample for one server on real Pods.
+const omittedFiles = ['kustomization.yaml', 'controlplane-production.yaml', 'controlplane-one-server.yaml'];
 
 /** Returns the paths of the samples in groups: one for each control plane, and a last one for all standalone kinds. */
 export function listSampleGroups(tree: string): { name: string; files: string[] }[] {
